@@ -4,10 +4,11 @@ Nothing is asked of any other server than the members of the cluster, and nothin
 security policy allows scripts and styles from the node's own files alone, and by their hashes those that may come from another member.
 
 **A first visit is eight requests,** and one for a floor's drawing or the timeline. The modules of the page are joined (`api/web_bundle.py`) into
-`app.js` with `style.css`, and into four files that bring their styles and load on demand: `login.js`, `timeline.js`, `others.js` and `admin.js`.
+`app.js` with `style.css`, and into four files that bring their styles and load on demand: `controls.js`, `timeline.js`, `others.js` and `admin.js`.
 Everything is compressed where that makes it smaller.
 `deskraft node --unbundled` serves the files as they are.
-The page names the first two reads of the API as preloads, so they travel beside the script: two round trips lead to the day.
+The page names the first two reads of the API, and the drawing or the timeline, as preloads, so they travel beside the script:
+two round trips lead to the day.
 It also carries the name of the first space, which is painted before any script runs, and the words of `app.js` in the browser's language.
 
 **Loading again is cheap.** A file stands at `/web/<hash of its content>/<name>`, and browsers keep it for good. The pages themselves (`/`, `/docs`)
@@ -29,6 +30,7 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 from html import escape
 from pathlib import Path
+from urllib.parse import quote, urlencode
 
 import aiohttp
 import msgspec
@@ -51,6 +53,7 @@ ASK_EACH_TIME = "no-cache"
 HASH_BYTES = 12
 FETCH_SECONDS = 0.5  # from another member; four of them are asked in the time of a request
 MAX_FETCHED = 16  # files that are kept of other programs
+MAX_PRELOADED_PICTURE_BYTES = 32_000  # a larger one would hold up the script on a slow network
 
 DEMO = "demo"  # the name of the cluster that `deskraft demo` starts; its page offers a tour
 
@@ -64,27 +67,31 @@ _TYPES = {
 }
 _PAGES = {"/": ("index.html", "The web page"), "/docs": ("docs.html", "A reader of the API document")}
 _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
-# The styles of `style.css`, `login.js` and `timeline.js`. The others come with `others.js`.
-_FIRST_STYLES = ("base.css", *(f"screens/book/{name}.css" for name in ("bar", "list", "plan", "style")))
-_LOGIN_STYLES = ("lib/dialog.css", "lib/layout.css")
+# The styles of `style.css`, `controls.js` and `timeline.js`. The others come with `others.js`.
+_FIRST_STYLES = ("base.css", *(f"screens/book/{name}.css" for name in ("list", "plan", "style")))
+_CONTROLS_STYLES = ("lib/dialog.css", "lib/layout.css", "screens/book/bar.css")
 _TIMELINE_STYLES = ("screens/book/grid.css",)
 _ADMIN = "screens/admin/"  # its styles come with `admin.js`, except those that other screens share
 _SHARED_STYLES = f"{_ADMIN}style.css"
 _ANONYMOUS_PROBLEMS = frozenset({
     "outcome-unknown", "overloaded", "password-change-needed", "too-many-attempts", "unauthenticated", "unavailable", "unreachable", "user-blocked",
 })  # fmt: skip
-# Keys that the log-in dialog puts together.
-_LOGIN_WORDS = frozenset({
-    "book.why-new", "problem.invalid-login", "problem.login-taken", "problem.weak-password", "problem.wrong-credentials",
+# Keys that `controls.js` puts together.
+_CONTROLS_WORDS = frozenset({
+    "book.is-closed", "book.is-reserved", "book.is-taken", "book.why-new",
+    "problem.invalid-login", "problem.login-taken", "problem.weak-password", "problem.wrong-credentials",
 })  # fmt: skip
 _JOINED_LANGUAGES = ("en", "ru")  # their first words come in the page, the rest in `others.js`
 _LATE_SCRIPTS_GO_HERE = ' data-others=""'
-_LATE_SCRIPTS = "".join(f' data-{name}="/web/{name}.js"' for name in ("login", "timeline", "others", "admin"))
+_LATE_SCRIPTS = "".join(
+    f' data-{name}="/web/{name}.js"' for name in ("controls", "timeline", "others", "admin")
+)
 _LANGUAGES = 'data-languages=""'
 _STYLES_GO_HERE = "<!-- styles -->"
 _PRELOADS_GO_HERE = "<!-- preloads -->"
 _WORDS_GO_HERE = "<!-- words -->"
 _OUTLINE_GOES_HERE = "<!-- outline -->"
+_WIDER_THAN_A_PHONE = "not (max-width: 40rem)"  # as `PHONE` in screens/book/stage.js
 _RUSSIAN = re.compile(r"(?:^|,)\s*ru\b", re.IGNORECASE)  # in `Accept-Language`; as `wished` in lib/i18n.js
 _DEMO = ' data-demo="yes"'
 _SAMPLE = f' data-sample="{escape(msgspec.json.encode(SAMPLE_TEXTS).decode())}"'
@@ -166,6 +173,7 @@ class Site:
             path: self._page(pages[name].replace(_STYLES_GO_HERE, links))
             for path, (name, _) in _PAGES.items()
         }
+        self.timeline = f"/web/{self._addresses['timeline.js']}" if bundled else ""
         self.icon = self.files[self._addresses["icon.svg"]]
 
     def _languages(self, sources: dict[str, str]) -> list[tuple[str, str, str]]:
@@ -194,16 +202,21 @@ class Site:
         for code, text in words.items():
             self.words[code] = f'<template id="words" {files}>{escape(text, quote=False)}</template>'
         url = f"/web/{addresses['app.js']}"
-        login = Bundle(
-            sources, "login.js", first, url, only_named=True, is_late=lambda key: key not in _LOGIN_WORDS
+        controls = Bundle(
+            sources,
+            "controls.js",
+            first,
+            url,
+            only_named=True,
+            is_late=lambda key: key not in _CONTROLS_WORDS,
         )
         timeline = Bundle(sources, "timeline.js", first, url, only_named=True, is_late=lambda _: True)
-        others = Bundle(sources, "others.js", login, url, leaves="admin.")
-        placed = (*_READER, *_FIRST_STYLES, *_LOGIN_STYLES, *_TIMELINE_STYLES)
+        others = Bundle(sources, "others.js", controls, url, leaves="admin.")
+        placed = (*_READER, *_FIRST_STYLES, *_CONTROLS_STYLES, *_TIMELINE_STYLES)
         late = [name for name in sources if name.endswith(".css") and name not in placed]
         of_admin = [name for name in late if name.startswith(_ADMIN) and name != _SHARED_STYLES]
         for file, bundle, sheets in (
-            ("login.js", login, _LOGIN_STYLES),
+            ("controls.js", controls, _CONTROLS_STYLES),
             ("timeline.js", timeline, _TIMELINE_STYLES),
             ("others.js", others, [name for name in late if name not in of_admin]),
             ("admin.js", Bundle(sources, "admin.js", others, url), of_admin),
@@ -248,17 +261,14 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         program: str,
         members: str,
         language: str,
-        reads: tuple[str, ...],
+        preloads: str,
         outline: str,
         *,
         demo: bool,
         sample: bool,
     ) -> File:
         markup = f'lang="{language}" data-program="{escape(program)}" data-members="{escape(members)}"{_DEMO * demo}{_SAMPLE * sample}'
-        links = "\n".join(
-            f'<link rel="preload" href="{escape(path)}" as="fetch" crossorigin>' for path in reads
-        )
-        text = site.pages["/"].replace(_PRELOADS_GO_HERE, links)
+        text = site.pages["/"].replace(_PRELOADS_GO_HERE, preloads)
         text = text.replace('lang="en" data-program="" data-members=""', markup)
         text = text.replace(_WORDS_GO_HERE, site.words.get(language, ""))
         return _html(text.replace(_OUTLINE_GOES_HERE, outline))
@@ -270,15 +280,15 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         # Made for each answer: the page may talk to the members that there are now.
         status = context.services.replica.status()
         program = next((each.program for each in status.members if each.id == status.node_id), "")
-        reads = _preloads(context)
+        preloads = _preloads(context, site.timeline)
         language = "ru" if _RUSSIAN.search(context.request.headers.get("Accept-Language", "")) else "en"
         sample = status.cluster == DEMO and SAMPLE_GROUP in context.services.replica.state.accounts.groups
         file = front(
             program,
             " ".join(url_of(context, member) for member in status.members),
             language,
-            reads,
-            _outline(context, language if sample else "") if reads else "",
+            preloads,
+            _outline(context, language if sample else "") if preloads else "",
             demo=status.cluster == DEMO,
             sample=sample,
         )
@@ -322,12 +332,25 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
     return tuple(calls)
 
 
-def _preloads(context: RequestContext) -> tuple[str, ...]:
-    """None for a browser with a session: its reads have to be signed."""
+def _preloads(context: RequestContext, timeline: str) -> str:
+    """Links to what the first screen will ask for. None for a browser with a session: its reads have to be signed."""
     services = context.services
     if any(name.endswith(services.browser_cookies.session_name) for name in context.request.cookies):
-        return ()
-    return first_reads(services.replica.state, services.replica.now_ms())
+        return ""
+    state = services.replica.state
+    wanted = dict.fromkeys(first_reads(state, services.replica.now_ms()), 'as="fetch" crossorigin')
+    for space in listed_spaces(state)[:1]:
+        pictures = state.spaces.pictures.get(space.id)
+        details = (state.spaces.details_of(space.id, seat.id) for seat in space.seats)
+        if all(each is None or each.x is None for each in details):
+            if timeline:
+                wanted[timeline] = f'as="fetch" crossorigin media="{_WIDER_THAN_A_PHONE}"'
+        elif pictures:
+            picture = pictures[min(pictures)]
+            if sum(map(len, state.spaces.pieces_of(picture))) <= MAX_PRELOADED_PICTURE_BYTES:
+                query = urlencode({"floor": picture.floor, "revision": picture.revision})
+                wanted[f"/api/v1/spaces/{quote(space.id)}/picture?{query}"] = 'as="image"'
+    return "\n".join(f'<link rel="preload" href="{escape(path)}" {how}>' for path, how in wanted.items())
 
 
 def _outline(context: RequestContext, sample_language: str) -> str:

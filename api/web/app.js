@@ -6,7 +6,7 @@ import { onConnection, onRefusal, origin, preloaded } from "./lib/api.js";
 import { byId, clear, el, icon, nextTask } from "./lib/dom.js";
 import { beginToFollow, follow } from "./lib/event_stream.js";
 import { language, languages, onLanguage, recall, say, switchLanguage } from "./lib/i18n.js";
-import { late, others, prepareLogIn } from "./lib/others.js";
+import { late, others, prefetchControls } from "./lib/others.js";
 import { keepUpToDate } from "./lib/renewal.js";
 import { go, hash, route } from "./lib/route.js";
 import { isKnown, logInBy, needLogIn, onUser, renew, resume, seesCluster, user } from "./lib/session.js";
@@ -141,7 +141,7 @@ function drawNav() {
 }
 
 function drawHeader() {
-  if (!changed("header", isDark(), Boolean(user() && late.login))) return;
+  if (!changed("header", isDark(), Boolean(user() && late.controls))) return;
   byId("skip").textContent = say("app.skip");
   byId("nav").setAttribute("aria-label", say("app.nav"));
   const tongue = el(
@@ -155,7 +155,7 @@ function drawHeader() {
         "aria-label": say("app.language"),
         on: {
           change: async ({ target }) => {
-            if (await (late.login?.mayLeave() ?? true)) busy(target, () => switchLanguage(target.value));
+            if (await (late.controls?.mayLeave() ?? true)) busy(target, () => switchLanguage(target.value));
             else target.value = language();
           },
         },
@@ -170,14 +170,14 @@ function drawHeader() {
     class: "main",
     id: "login",
     text: say("app.logIn"),
-    on: { click: () => busy(null, needLogIn), pointerenter: prepareLogIn, focus: prepareLogIn },
+    on: { click: () => busy(null, needLogIn) },
   });
   clear(byId("tools")).append(
     ...(user()
       ? [
           late.bell?.() ?? el("span", { id: "bell-place" }),
           tongue,
-          late.login?.accountMenu(inMenu, themeButton("quiet", true)) ?? "",
+          late.controls?.accountMenu(inMenu, themeButton("quiet", true)) ?? "",
         ]
       : [themeButton("quiet only", false), tongue, logInButton]),
   );
@@ -227,10 +227,10 @@ let loggingIn = null;
 
 /** There is one dialog, however often it is asked for while it is on its way. */
 function openLogIn(reason) {
-  loggingIn ??= others("login")
+  loggingIn ??= others("controls")
     .then(() => {
       complete(); // meanwhile
-      return late.login.openLogIn(reason);
+      return late.controls.openLogIn(reason);
     })
     .finally(() => {
       loggingIn = null;
@@ -246,7 +246,9 @@ async function start() {
   logInBy(openLogIn);
   // The node saw no cookie. Links from other sites carry none, so it is asked all the same, once the day is shown.
   const isStranger = preloaded.size > 0 && !isKnown() && ["", "book"].includes(route().path);
-  if (isKnown()) prepareLogIn();
+  if (isKnown()) prefetchControls();
+  for (const type of ["pointermove", "pointerdown", "keydown", "focusin"])
+    addEventListener(type, prefetchControls, { once: true, capture: true, passive: true });
   const words = recall();
   await nextTask();
   drawHeader();
@@ -259,14 +261,14 @@ async function start() {
     renew().catch(() => {});
   } else if (!isStranger) await busy(null, renew);
   await words;
-  if (user()) await busy(null, () => others("login"));
+  if (user()) await busy(null, () => others("controls"));
   let before = user();
   let forget = () => {};
   onUser(async (now, wanted) => {
     forget();
     forget = before && !now && !wanted ? toast(say("app.signedOut"), { kind: "bad" }) : () => {};
     before = now;
-    if (now && !late.login) await busy(null, () => others("login")); // they logged in in another tab
+    if (now && !late.controls) await busy(null, () => others("controls")); // they logged in in another tab
     drawHeader();
     show();
     if (now) complete();
@@ -284,8 +286,8 @@ async function start() {
     show();
   });
   onTheme(drawHeader);
-  // Forms and dialogs come after login.js, so until then nothing can be lost.
-  addEventListener("hashchange", (event) => (late.login ? late.login.navigate(event, show) : show()));
+  // Forms and dialogs come after controls.js, so until then nothing can be lost.
+  addEventListener("hashchange", (event) => (late.controls ? late.controls.navigate(event, show) : show()));
   drawHeader();
   drawConnection(byId("connection").dataset.state);
   await show();

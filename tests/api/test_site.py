@@ -23,10 +23,10 @@ from tests.api.conftest import Node, expect_problem
 
 WEB = Path(deskraft.api.static_site.__file__).parent / "web"
 READER = ("docs.js", "docs.css")
-BUNDLES = ("app.js", "login.js", "timeline.js", "others.js", "admin.js")
+BUNDLES = ("app.js", "controls.js", "timeline.js", "others.js", "admin.js")
 WORKER = "sw.js"  # stands by itself
-MAX_FIRST_BYTES = 54_000  # what tests/browser/test_first_visit.py measures has the answers of the API as well
-MAX_WHOLE_BYTES = 170_000  # for a member
+MAX_FIRST_BYTES = 45_000  # what tests/browser/test_first_visit.py measures has the answers of the API as well
+MAX_WHOLE_BYTES = 180_000  # for a member, in five files that are compressed separately
 MAX_ADMIN_BYTES = 110_000  # fetched only when the administration is opened
 TYPESCRIPT = Path(__file__).resolve().parents[2] / "node_modules" / "typescript"
 SAME_TREES = """
@@ -136,7 +136,8 @@ def test_minifying_changes_no_meaning() -> None:
 
 async def test_reads_are_preloaded_for_strangers_alone(node: Node) -> None:
     preloads = re.findall(r'rel="preload" href="([^"]+)"', await (await node.get("/")).text())
-    assert preloads == ["/api/v1/spaces", "/api/v1/spaces/hq/availability?date=2026-11-22"]
+    timeline = f"/web/{files()['timeline.js'][0]}"  # the space has no plan
+    assert preloads == ["/api/v1/spaces", "/api/v1/spaces/hq/availability?date=2026-11-22", timeline]
     assert "preload" not in await (await node.get("/", Cookie="deskraft-demo=any")).text()
 
 
@@ -177,7 +178,13 @@ async def test_files_are_kept_for_good_and_pages_are_asked_for(node: Node) -> No
     assert again.headers["Content-Security-Policy"] == page.headers["Content-Security-Policy"]
     assert not await again.read()
     named = re.findall(r'(?:src|href|data-others)="(/web/[^"]+)"', text)
-    assert [each.rpartition("/")[2] for each in named] == ["icon.svg", "style.css", "app.js", "others.js"]
+    assert [each.rpartition("/")[2] for each in named] == [
+        "icon.svg",
+        "style.css",
+        "app.js",
+        "others.js",
+        "timeline.js",
+    ]
     for path in named:
         answer = await node.get(path)
         assert answer.status == 200, path

@@ -30,7 +30,7 @@ from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme
 
 WAIT_MS = 20_000
 REFUSED = "Failed to load resource:"  # how Chromium logs a call that was answered by a problem, or by nobody
-ON_DEMAND = ("/login.js", "/timeline.js", "/others.js", "/admin.js", "/icon.svg")
+ON_DEMAND = ("/controls.js", "/timeline.js", "/others.js", "/admin.js", "/icon.svg")
 # Is this machine too, but a browser trusts plain HTTP from it no more than from any other.
 ANOTHER_MACHINE = "desk.test"
 OPTIONS = (

@@ -10,12 +10,16 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 import pytest
+import pytest_asyncio
+import yaml
 from msgspec.structs import replace
 from playwright.async_api import Browser, Page, Route, expect
 
 from deskraft.api.app import SERVICES
 from deskraft.api.delivery.events.hub import EventHub
-from scripts.tools.cluster.cluster import ProcessCluster
+from deskraft.demo import SAMPLE
+from deskraft.demo_world import furnish
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
 from tests.browser.conftest import OpenPage
@@ -23,8 +27,11 @@ from tests.browser.owners import set_clock
 from tests.browser.pages import log_in
 from tests.browser.people import PASSWORD, Person
 
+DEMO = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))
+CLUSTER = {"spaces": DEMO["bootstrap"]["spaces"], "extra": {"cluster": DEMO["cluster"]}}
 MAX_REQUESTS = 9  # one is for the floor drawing or the timeline
 MAX_BYTES = 60_000  # over the wire, headers included
+ICON_BYTES = 600
 FREE = "[data-state=free]"
 LONG_TASK_MS, MAX_BLOCKING_MS = 50, 100  # of processor time
 MAX_SHIFT = 0.02
@@ -90,21 +97,60 @@ class Wire:
         return len(open_) == 1 and "/api/v1/events" in open_[0]
 
 
-@pytest.mark.parametrize("language", ["ru", "en"])
-async def test_a_first_visit_is_small(cluster: ProcessCluster, open_page: OpenPage, language: str) -> None:
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def demo(cluster: ProcessCluster) -> str:
+    """The address of the demo with its sample office."""
+    await furnish(cluster.urls, ADMIN_LOGIN, ADMIN_PASSWORD)
+    return cluster.urls[0]
+
+
+async def assert_small_visit(page: Page, url: str, last_file: str) -> None:
     """Until a stranger sees what is free, and everything that follows by itself."""
-    (node, *_) = cluster
-    page = await open_page("about:blank", language=language)
     wire = await Wire.of(page)
-    await page.goto(node.url)
+    await page.goto(url)
     await expect(page.locator(FREE).first).to_be_visible()
     while not wire.at_rest():
         await page.wait_for_timeout(50)
-    icon = not any("icon.svg" in url for url in wire.urls.values())  # a browser without windows asks for none
-    told = {wire.urls[request_id]: received for request_id, received in wire.received.items()}
-    print(len(wire.urls) + icon, "requests,", sum(told.values()), "bytes:", told)
-    assert len(wire.urls) + icon <= MAX_REQUESTS, list(wire.urls.values())
-    assert sum(told.values()) <= MAX_BYTES, told
+    sizes = {wire.urls[request_id]: received for request_id, received in wire.received.items()}
+    requests, total = len(wire.urls), sum(sizes.values())
+    if not any("icon.svg" in each for each in sizes):  # a browser without windows asks for none
+        requests, total = requests + 1, total + ICON_BYTES
+    print(requests, "requests,", total, "bytes:", sizes)
+    assert any(last_file in each and size > 1_000 for each, size in sizes.items()), sizes
+    assert requests <= MAX_REQUESTS, list(wire.urls.values())
+    assert total <= MAX_BYTES, sizes
+
+
+@pytest.mark.parametrize(("language", "device"), [("ru", "desktop"), ("en", "phone")])
+async def test_a_first_visit_to_the_demo_is_small(
+    demo: str, open_page: OpenPage, language: str, device: str
+) -> None:
+    page = await open_page("about:blank", language=language, device=device)
+    await assert_small_visit(page, demo, "/picture")
+    await expect(page.locator(".plan-view image")).to_be_visible()
+
+
+async def test_a_first_visit_to_a_timeline_is_small(node: Node, open_page: OpenPage) -> None:
+    page = await open_page("about:blank", language="ru")
+    await set_clock(page, node)
+    await assert_small_visit(page, str(node.client.make_url("/")), "/timeline.js")
+    await expect(page.get_by_role("grid")).to_be_visible()
+
+
+async def test_a_tap_before_the_controls_have_come_is_not_lost(demo: str, open_page: OpenPage) -> None:
+    """The desk is marked at once, and the bar follows for the desk that was tapped last."""
+    page = await open_page("about:blank", device="phone")
+    controls: asyncio.Future[Route] = asyncio.get_running_loop().create_future()
+    await page.route("**/controls.js", lambda route, _: controls.set_result(route), times=1)
+    await page.goto(demo)
+    tiles = page.locator(f".book-tile{FREE}")
+    await tiles.first.tap()
+    await tiles.nth(1).tap()
+    await expect(tiles.nth(1)).to_have_attribute("aria-pressed", "true")
+    await (await controls).continue_()
+    await expect(page.locator(".book-bar h2")).to_contain_text(await tiles.nth(1).locator("b").inner_text())
+    await page.locator(".book-bar .main").tap()
+    await expect(page.locator("dialog [name=username]")).to_be_focused()
 
 
 @pytest.mark.parametrize("hours", [0, 6], ids=["afternoon", "the last slot begins"])
@@ -246,15 +292,12 @@ async def test_an_open_page_learns_of_new_members(
 
 
 @pytest.mark.parametrize("device", ["desktop", "phone"])
-async def test_nothing_jumps_while_the_page_comes(
-    cluster: ProcessCluster, open_page: OpenPage, device: str
-) -> None:
+async def test_nothing_jumps_while_the_page_comes(demo: str, open_page: OpenPage, device: str) -> None:
     """The cumulative layout shift of a first visit, as the browser counts it, until all is at rest."""
-    (node, *_) = cluster
     page = await open_page("about:blank", device=device)
     await page.add_init_script(COUNT_SHIFTS)
     wire = await Wire.of(page)
-    await page.goto(node.url)
+    await page.goto(demo)
     await expect(page.locator(FREE).first).to_be_visible()
     while not wire.at_rest():
         await page.wait_for_timeout(50)

@@ -23,6 +23,12 @@ WATCH = """() => {
         }
     }).observe(document.querySelector("main"), { subtree: true, childList: true, attributes: true, characterData: true });
 }"""
+COUNT_REMOVED = """() => {
+    globalThis.removed = 0;
+    new MutationObserver((records) => {
+        for (const { removedNodes } of records) removed += [...removedNodes].filter((node) => node.tagName).length;
+    }).observe(document.querySelector(".book-desks"), { subtree: true, childList: true });
+}"""
 MAX_MUTATIONS = 15
 
 
@@ -83,6 +89,22 @@ async def test_a_live_update_touches_only_its_desk(
     touched, mutations = await page.evaluate("[[...touched], mutations]")
     assert set(touched) == {"book-count", *(("book-tile", "book-overview") if plan else ("book-row",))}
     assert mutations <= MAX_MUTATIONS
+
+
+async def test_more_desks_and_another_view_keep_the_desks_that_are_there(
+    node: Node, open_page: OpenPage
+) -> None:
+    await add_office(node, 1000, plan=True)
+    page = await at_home(node, open_page, "hub", TUESDAY, device="phone")
+    tiles = page.locator(".book-tile")
+    await expect(tiles).to_have_count(40)
+    await page.evaluate(COUNT_REMOVED)
+    await page.locator("button[data-layout=grid]").tap()
+    await expect(stage(page)).to_have_attribute("data-layout", "grid")
+    await page.locator(".book-more").tap()
+    await expect(tiles).to_have_count(80)
+    assert await tiles.locator("b").all_text_contents() == [f"D{number}" for number in range(1, 81)]
+    assert await page.evaluate("removed") == 0
 
 
 async def test_a_plan_has_a_list_for_the_keyboard(node: Node, open_page: OpenPage) -> None:

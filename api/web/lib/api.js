@@ -268,7 +268,7 @@ async function once(base, path, options, signal, ms = ATTEMPT_MS) {
  * an old answer to a later request. Each is used once, for the first screen.
  */
 export const preloaded = new Map(
-  [...document.querySelectorAll("link[as=fetch]")].map((link) => {
+  [...document.querySelectorAll("link[as=fetch]:not([media])")].map((link) => {
     const path = link.getAttribute("href") ?? "";
     return [path, once(location.origin, path, {})];
   }),

@@ -57,6 +57,15 @@ export const findAll = (node, selector) => [...node.querySelectorAll(selector)];
 /** Lets the browser paint, or answer a tap, between two pieces of work, where it can. */
 export const nextTask = () => globalThis.scheduler?.postTask(() => {}, { priority: "background" });
 
+/** Run each step in a task of its own. Code that runs for the first time is slow, and so is the first use of a locale or font. */
+export async function inSteps(...steps) {
+  for (const step of steps) {
+    await nextTask();
+    step();
+  }
+  await nextTask();
+}
+
 /** Remove whatever is inside. */
 export function clear(node) {
   node.replaceChildren();

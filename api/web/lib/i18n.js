@@ -56,6 +56,14 @@ export const locale = () => navigator.languages.find((each) => each.split("-")[0
 /** Whether there are words for this. */
 export const knows = (key) => key in dictionaries[now] || key in en;
 
+/** @type {Record<string, Intl.PluralRules>} */
+const plurals = {};
+
+function pluralOf(count) {
+  plurals[now] ??= new Intl.PluralRules(now);
+  return plurals[now].select(count);
+}
+
 /** The words, with `{name}` filled in; the form that `values.count` asks for where there are several. */
 export function say(key, values = {}) {
   const found = dictionaries[now][key] ?? en[key];
@@ -63,10 +71,7 @@ export function say(key, values = {}) {
     console.error(`no words for "${key}"`);
     return key;
   }
-  const text =
-    typeof found === "string"
-      ? found
-      : (found[new Intl.PluralRules(now).select(values.count)] ?? found.other);
+  const text = typeof found === "string" ? found : (found[pluralOf(values.count)] ?? found.other);
   return text.replace(GLUED, "\u00a0").replace(/\{(\w+)\}/g, (_, name) => values[name] ?? "");
 }
 

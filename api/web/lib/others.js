@@ -1,4 +1,4 @@
-// Fetches login.js, timeline.js, others.js and admin.js when they are wanted, from whichever member has them: the one
+// Fetches controls.js, timeline.js, others.js and admin.js when they are wanted, from whichever member has them: the one
 // that served this page may be gone by then, or run another program.
 //
 // The content security policy allows scripts of the page's own origin, and besides these texts, by their
@@ -7,7 +7,7 @@
 import { fetchFile } from "./api.js";
 import { byId } from "./dom.js";
 
-const RUNS_AFTER = { others: "login", admin: "others" }; // as in api/static_site.py
+const RUNS_AFTER = { others: "controls", admin: "others" }; // as in api/static_site.py
 
 /** @type {Record<string, (views: any[]) => void>} */
 const arrived = {};
@@ -29,9 +29,9 @@ export function others(name = "others") {
   return fetching[name];
 }
 
-/** A log-in is likely. If its file cannot be fetched now, that is reported when it is needed. */
-export function prepareLogIn() {
-  others("login").catch(() => {});
+/** They are about to be needed. If they cannot be fetched now, that is reported when they are. */
+export function prefetchControls() {
+  others("controls").catch(() => {});
 }
 
 async function run(name) {

@@ -71,7 +71,7 @@ export const zoneName = (zone, instant) => `${cityOf(zone)}, ${offsetName(offset
 
 /** The same, or "" if the browser's clock shows the same time at that instant. */
 export const foreignZone = (zone, instant) =>
-  offsetOf(instant) === offsetOf(here(instant)) ? "" : zoneName(zone, instant);
+  offsetOf(instant) === offsetText(-new Date(instant).getTimezoneOffset()) ? "" : zoneName(zone, instant);
 
 /** A date in words: style "medium" (1 дек. 2026 г.), "long", or "weekday" (вт, 1 дек.). */
 export function dayName(date, style = "medium") {
@@ -112,14 +112,19 @@ export function localText(milliseconds, zone) {
     hour: "2-digit",
     minute: "2-digit",
     second: "2-digit",
-    timeZoneName: "longOffset",
   };
   const format = formatOf("en-US", { timeZone: zone, hourCycle: "h23", ...fields });
   const parts = Object.fromEntries(
     format.formatToParts(new Date(milliseconds)).map((each) => [each.type, each.value]),
   );
-  return `${parts.year}-${parts.month}-${parts.day}T${parts.hour}:${parts.minute}:${parts.second}${parts.timeZoneName.replace("GMT", "") || "+00:00"}`;
+  const wall = `${parts.year}-${parts.month}-${parts.day}T${parts.hour}:${parts.minute}:${parts.second}`;
+  // Asking the format for the offset would load the names of all zones.
+  return wall + offsetText(Math.round((Date.parse(`${wall}Z`) - milliseconds) / 60_000));
 }
+
+/** Minutes east of UTC as the API writes them: "+03:00". */
+const offsetText = (minutes) =>
+  (minutes < 0 ? "-" : "+") + clock(new Date(Math.abs(minutes) * 60_000).toISOString());
 
 /** So many minutes after an instant, as the API would write it. */
 export const later = (instant, minutes, zone) => localText(Date.parse(instant) + minutes * 60_000, zone);

@@ -23,7 +23,7 @@ from scripts.tools.benchmarks.processes import Nodes
 
 DESKS, DESKS_IN_A_ROW = 1_000, 40
 SLOWDOWN = 4
-ROUNDS = 8
+ROUNDS = 6
 REPORTED_FROM_MS = 16  # Event Timing reports nothing faster
 PAUSE_MS = 500
 # What is tapped; each round takes the next match.
@@ -33,6 +33,13 @@ TAPS = {
     "a filter": ".book-chip input",
     "Find me a desk": ".book-find",
     "another date": ".book-day:not(:has(:checked)) input >> nth=1",
+    "more desks": ".book-more",
+}
+PLAN_TAPS = {
+    "zoom in or out": "[data-zoom=plus], [data-zoom=fit]",
+    "the whole plan": ".plan-view",  # zooms in until desks have labels; then it selects one
+    "a desk on the plan": ".book-desk[data-state=free]",
+    "plan or list": ".book-tabs [aria-pressed=false]",
 }
 CENTRE = "(node) => { const box = node.getBoundingClientRect(); return [box.x + box.width / 2, box.y + box.height / 2]; }"
 OBSERVE = f"""globalThis.taps = [];
@@ -81,7 +88,7 @@ async def _tap(page: Page, devtools: CDPSession, selector: str, number: int) -> 
     targets = page.locator(selector)
     target = targets.nth(number % await targets.count())
     await target.evaluate("(node) => node.scrollIntoView({ block: 'center', inline: 'center' })")
-    await page.wait_for_timeout(PAUSE_MS)
+    await page.wait_for_timeout(PAUSE_MS / 2)
     x, y = await target.evaluate(CENTRE)
     before = await _cpu_ms(devtools)
     await page.touchscreen.tap(x, y)
@@ -112,10 +119,16 @@ async def measure(folder: Path) -> dict[str, list[tuple[float, float]]]:
             devtools = await page.context.new_cdp_session(page)
             await devtools.send("Performance.enable", {"timeDomain": "threadTicks"})
             await devtools.send("Emulation.setCPUThrottlingRate", {"rate": SLOWDOWN})
-            return {
-                name: [await _tap(page, devtools, selector, at) for at in range(ROUNDS)]
-                for name, selector in TAPS.items()
-            }
+            return await _tap_all(page, devtools)
+
+
+async def _tap_all(page: Page, devtools: CDPSession) -> dict[str, list[tuple[float, float]]]:
+    found = {}
+    for layout, view, taps in (("grid", "list", TAPS), ("plan", "plan", TAPS | PLAN_TAPS)):
+        await page.locator(f"button[data-layout={layout}]").click()
+        for name, selector in taps.items():
+            found[f"{view}: {name}"] = [await _tap(page, devtools, selector, at) for at in range(ROUNDS)]
+    return found
 
 
 def main() -> None:
@@ -123,7 +136,7 @@ def main() -> None:
         for name, taps in asyncio.run(measure(Path(folder))).items():
             times, cpu = zip(*taps, strict=True)
             print(
-                f"{name:20} median {median(times):4.0f} ms, slowest {max(times):4.0f} ms; CPU {median(cpu):4.0f} ms"
+                f"{name:26} median {median(times):4.0f} ms, slowest {max(times):4.0f} ms; CPU {median(cpu):4.0f} ms"
             )
 
 

@@ -15,14 +15,16 @@ const ROOM = 1.6; // times the usual side: anything larger is drawn as a room
 
 /** @type {any} */
 let pen = null;
+const widths = new Map();
 
 /** The width of a text, in em. */
-function measure(text) {
+export function measure(text) {
   if (!pen) {
     pen = document.createElement("canvas").getContext("2d");
     pen.font = `600 100px ${getComputedStyle(document.body).fontFamily}`;
   }
-  return pen.measureText(text).width / 100;
+  if (!widths.has(text)) widths.set(text, pen.measureText(text).width / 100);
+  return widths.get(text);
 }
 
 /** Break a text between words into lines of about `width` em. */

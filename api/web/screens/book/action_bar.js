@@ -30,7 +30,6 @@ export class ActionBar {
     this.node.addEventListener("keydown", ({ key }) => {
       if (key === "Escape") this.dismiss();
     });
-    this.said = el("p", { class: "unseen", role: "status" });
   }
 
   /** Keep toasts above the bar; returns the function that stops it. */
@@ -46,11 +45,13 @@ export class ActionBar {
 
   show(name, ...children) {
     const focused = this.node.contains(document.activeElement);
+    const wasAtButton = name === this.mode && document.activeElement === find(this.node, ".main");
     this.mode = name;
     this.node.hidden = false;
     this.node.dataset.mode = name;
     clear(this.node).append(...children.flat().filter(Boolean));
-    if (focused) this.read();
+    if (wasAtButton) this.focusButton();
+    else if (focused) this.read();
   }
 
   /** Whoever was in the bar is at what it says now. */
@@ -63,6 +64,10 @@ export class ActionBar {
     (find(this.node, ".main:enabled") ?? find(this.node, "h2")).focus({ preventScroll: true });
   }
 
+  pressButton() {
+    find(this.node, ".main")?.click();
+  }
+
   hide() {
     const focused = this.node.contains(document.activeElement);
     this.mode = null;
@@ -73,7 +78,7 @@ export class ActionBar {
 
   /** Let a screen reader say it. */
   tell(text) {
-    this.said.textContent = text;
+    this.screen.said.textContent = text;
   }
 
   button(key, action, kind = "quiet", more = {}) {

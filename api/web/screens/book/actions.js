@@ -1,22 +1,20 @@
-// Sends what is selected: a booking, a series, a move, or a place on the waitlist.
+// Offers what is selected in the action bar, and sends it: a booking, a series, a move, or a place on the waitlist.
 //
 // One request is under way at a time (`sending`); its cells are "booking" until the cluster has answered. Events
 // may report the commit before the answer does, which changes nothing: it is committed either way.
 
-import { late, others } from "../../lib/others.js";
+import { say } from "../../lib/i18n.js";
+import { late } from "../../lib/others.js";
 import { Dismissed, needLogIn, user } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
+import { memberParts } from "./late.js";
+import { statesFor, suits } from "./moving.js";
+import { placesNear } from "./near.js";
 import * as requests from "./requests.js";
-
-/** The parts of this screen that only members need (member.js). They are fetched as soon as a login begins. */
-export async function memberParts() {
-  await others();
-  return late.book;
-}
 
 let confirmAfterLogIn = false; // logging in shows the view anew, and then it goes on by itself
 
-export const NOWHERE = { row: -1, first: 0, last: -1 }; // a place that is not shown
+const NOWHERE = { row: -1, first: 0, last: -1 }; // a place that is not shown
 
 export class BookingActions {
   constructor(screen) {
@@ -25,6 +23,72 @@ export class BookingActions {
     this.place = null; // what the button books
     this.moving = null; // the booking that is to have another place
     this.sending = null; // {row, first, last}: the cells of what is on its way
+  }
+
+  /** Prepare the request for the selected cells, and show them in the bar. Null: nothing is selected. */
+  offer(cells, repeat, whom) {
+    const { bar, day } = this.screen;
+    this.place = cells && day.place(cells.row, cells.first, cells.last);
+    requests.choose(this.place, { repeat, moving: this.moving, whom });
+    if (cells)
+      bar.choice(this.place, {
+        repeat,
+        whom,
+        besides: this.moving || whom ? null : this.besides(cells),
+        refusal: day.refusal(cells.first, cells.last, cells.row),
+      });
+    else if (this.moving && late.book) late.book.showMoving(bar, this.moving);
+    else bar.hide();
+  }
+
+  /** The user's booking of another desk at these hours, while it can still be moved there. */
+  besides({ row, first, last }) {
+    const { day, feed } = this.screen;
+    const isRoom = (at) => day.rows[at]?.seat.capacity;
+    if (first === day.running || isRoom(row)) return null;
+    return feed
+      .ownDuring(first, last)
+      .find((each) => Date.parse(each.starts_at) > Date.now() && !isRoom(day.rowOf.get(each.seat_id)));
+  }
+
+  /** Say why a cell cannot be selected, and offer what is free near the wanted hours. */
+  explain(row, column, first, last) {
+    const { bar, day, feed, selection } = this.screen;
+    if (this.sending) return;
+    const state = day.state(row, column);
+    if (!["mine", "taken", "closed", "reserved"].includes(state)) return;
+    selection.release();
+    if (state === "mine") {
+      const booking = feed.bookingAt(row, column);
+      busy(null, async () => (await memberParts()).showOwn(this.screen, booking, row));
+      return;
+    }
+    const seat = day.rows[row].seat.label;
+    const groups = day.whose(row)?.groups.map((each) => each.name);
+    const text = say(`book.is-${state}`, { seat, groups: groups?.join(", ") });
+    bar.taken(text, day.place(row, first, last), placesNear(day, row, first, last));
+  }
+
+  /** Somebody else has booked what was selected. */
+  lost({ row, first, last }) {
+    const { bar, day } = this.screen;
+    const text = say("book.taken", { seat: day.rows[row].seat.label });
+    bar.taken(text, day.place(row, first, last), placesNear(day, row, first, last));
+  }
+
+  /** Whether the booking that is being moved can have a cell. */
+  canMoveTo(row, column) {
+    const { day, feed, space } = this.screen;
+    const { seat, states, gaps } = day.rows[row];
+    if (column === day.running || !suits(space, this.moving, seat)) return false;
+    const state = statesFor(space, this.moving, day.slots, { id: seat.id, slots: states, gaps })[column];
+    return state === "free" || (state === "mine" && feed.bookingAt(row, column)?.id === this.moving.id);
+  }
+
+  /** These cells are on their way; null if they are not shown. */
+  markSending(cells) {
+    this.sending = cells || NOWHERE;
+    this.screen.stage.showSending(this.sending);
   }
 
   /** Start or stop moving a booking. Other limits apply to that than to a new one. */
@@ -79,8 +143,7 @@ export class BookingActions {
 
   async carryOut() {
     const { screen, place, moving } = this;
-    this.sending = screen.selection.cells || NOWHERE;
-    screen.stage.showSending(this.sending);
+    this.markSending(screen.selection.cells);
     screen.bar.pending(place, false);
     const retrying = () => {
       if (!screen.gone) screen.bar.pending(place, true);

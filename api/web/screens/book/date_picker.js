@@ -1,7 +1,7 @@
 // Where and on which day: the list of spaces and the strip of dates. Native inputs do the work, so keyboards,
 // thumbs and screen readers know them.
 
-import { clear, el, find, icon, nextTask } from "../../lib/dom.js";
+import { clear, el, find, icon, inSteps } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { clock, dateOf, daysAfter, foreignZone, inWords, localText, today } from "../../lib/time.js";
 import { hoursOn } from "./day.js";
@@ -10,6 +10,7 @@ const STRIP_DAYS = 14;
 const HORIZON_DAYS = 3660; // where the space sets none
 
 export const weekdayOf = (date) => inWords(date, { weekday: "short" });
+const monthOf = (date) => inWords(date, { month: "short" });
 export const dayInWords = (date) => inWords(date, { weekday: "long", day: "numeric", month: "long" });
 
 /** How many days ahead one may book. */
@@ -46,7 +47,6 @@ export class DatePicker {
       on: { change: ({ target }) => visit(this.spaces.value, target.value) },
     });
     this.picker = el("input", {
-      type: "date",
       "aria-label": say("book.other-date"),
       on: {
         change: ({ target }) => {
@@ -67,16 +67,14 @@ export class DatePicker {
   }
 
   /** The first use of each of these loads tables of locales, time zones or names: together they are a long task. */
-  async prepare({ timezone }) {
-    for (const step of [
+  prepare({ timezone }) {
+    return inSteps(
+      () => this.picker.setAttribute("type", "date"),
       () => Intl.DateTimeFormat.supportedLocalesOf("en"),
       () => weekdayOf("2000-01-01"),
-      () => dayInWords(today(timezone)),
-    ]) {
-      await nextTask();
-      step();
-    }
-    await nextTask();
+      () => today(timezone),
+      () => dayInWords("2000-01-01") + monthOf("2000-01-01"),
+    );
   }
 
   /**
@@ -88,6 +86,11 @@ export class DatePicker {
     const instant = slot?.starts_at ?? localText(Date.parse(`${date}T12:00Z`), space.timezone);
     const zone = foreignZone(space.timezone, instant);
     this.zone.textContent = zone && say("book.zone", { zone });
+    // A date is drawn before its day has come, and again with it.
+    const state = `${space.id} ${date} ${today(space.timezone)} ${user?.role}`;
+    if (spaces === this.listed && state === this.state) return;
+    this.listed = spaces;
+    this.state = state;
     this.spaces.replaceChildren(
       ...spaces.map(({ id, name }) => el("option", { value: id, text: name, selected: id === space.id })),
     );
@@ -122,7 +125,7 @@ export class DatePicker {
       el("input", { type: "radio", name: "book-date", value: date, checked: chosen, "aria-label": name }),
       el("small", { text: isToday ? say("book.today") : weekdayOf(date) }),
       el("b", { text: String(Number(date.slice(8))) }),
-      el("small", { text: inWords(date, { month: "short" }) }),
+      el("small", { text: monthOf(date) }),
     );
   }
 }

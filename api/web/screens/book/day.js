@@ -6,7 +6,6 @@
 
 import { clock, dateOf, daysAfter, offsetOf } from "../../lib/time.js";
 
-const MAX_NEAR = 3; // free places offered of each kind, as many as a node offers
 // Limits that concern every slot of a booking; the others are decided by its first slot.
 const PER_SLOT = ["seated-elsewhere", "seated-in-another-space", "too-close", "barred"];
 /** Limits that do not depend on the user's other bookings, and so hold for the slots that a move gains too. */
@@ -271,51 +270,6 @@ export class Day {
       (out) => Date.parse(out.starts_at) < slot.to && Date.parse(out.ends_at) > slot.from,
     );
   }
-
-  /**
-   * Free places near one that is not available: the part of it that is free, other times of the seat, then
-   * other seats at that time.
-   */
-  near(row, first, last) {
-    const length = last - first;
-    const gap = this.longestGap(row, first, last);
-    const offered = gap ? [this.place(row, gap.first, gap.last)] : [];
-    for (let away = 1; away < this.slots.length && offered.length < MAX_NEAR; away += 1) {
-      for (const at of [first + away, first - away]) {
-        if (at >= 0 && at + length < this.slots.length && this.over(row, at, at + length) === "free")
-          offered.push(this.place(row, at, at + length));
-      }
-    }
-    offered.length = Math.min(offered.length, MAX_NEAR);
-    const others = this.rows
-      .map((_, at) => (row + 1 + at) % this.rows.length)
-      .filter((at) => !this.rows[at].seat.capacity === !this.rows[row].seat.capacity)
-      .filter((at) => at !== row && this.over(at, first, last) === "free");
-    return [...offered, ...others.slice(0, MAX_NEAR).map((at) => this.place(at, first, last))];
-  }
-}
-
-/** Whether a booking can move to a seat: a desk to a desk, a room to a room that holds its attendees. */
-export function suits(space, booking, seat) {
-  const isRoom = space.seats.some((each) => each.id === booking.seat_id && each.capacity);
-  if (!isRoom || !seat?.capacity) return !isRoom && !seat?.capacity;
-  const invited = (booking.attendees ?? []).filter((each) => each.status === "invited");
-  return seat.id === booking.seat_id || invited.length < seat.capacity;
-}
-
-/** The states of a seat of `availability` for a booking that moves: a gap that only it causes is free. */
-export function statesFor(space, booking, slots, { id, slots: states, gaps }) {
-  if (id !== booking.seat_id || !gaps?.length) return states;
-  const isNear = (one, other, ms) =>
-    Date.parse(one.starts_at) < Date.parse(other.ends_at) + ms &&
-    Date.parse(other.starts_at) < Date.parse(one.ends_at) + ms;
-  const gapMs = space.room_gap_minutes * 60_000;
-  const others = slots.filter(
-    (slot, at) => ["taken", "mine"].includes(states[at]) && !gaps.includes(at) && !isNear(slot, booking, 0),
-  );
-  const isOwnGap = (slot) =>
-    isNear(slot, booking, gapMs) && !others.some((each) => isNear(slot, each, gapMs));
-  return states.map((state, at) => (gaps.includes(at) && isOwnGap(slots[at]) ? "free" : state));
 }
 
 /** Whether a space stays open over the midnight after a date. */

@@ -29,6 +29,7 @@ export class DeskList {
   }
 
   render(day) {
+    if (day === this.day) return;
     this.day = day;
     this.tiles = new Map();
     this.shown = [];
@@ -49,11 +50,16 @@ export class DeskList {
   }
 
   show(rows, hours) {
-    const isSame = String(rows) === String(this.shown);
     this.hours = hours;
     this.shown = rows;
     const tiles = rows.map((row) => this.draw(row));
-    if (!isSame) this.node.replaceChildren(...tiles);
+    // Those that stay are not moved, so the browser need not style them again.
+    const wanted = new Set(tiles);
+    for (const tile of [...this.node.children]) if (!wanted.has(tile)) tile.remove();
+    let next = this.node.firstElementChild;
+    for (const tile of tiles)
+      if (tile === next) next = tile.nextElementSibling;
+      else this.node.insertBefore(tile, next);
   }
 
   build(row) {

@@ -7,15 +7,15 @@
 import { ask, onConnection } from "../../lib/api.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { say } from "../../lib/i18n.js";
+import { late } from "../../lib/others.js";
 import { note } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { isLive, spaces } from "../../lib/spaces.js";
 import { daysAfter } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
-import { memberParts } from "./actions.js";
 import { weekdayOf } from "./date_picker.js";
 import { Day, opensThrough, placesOf, withNight } from "./day.js";
-import * as requests from "./requests.js";
+import { memberParts } from "./late.js";
 
 const TYPES = [
   "deskraft.booking",
@@ -71,8 +71,8 @@ export class DayFeed {
     try {
       [{ day, running }, own] = await Promise.all([
         readDay(space, date),
-        user()
-          ? requests.mine(space.id, daysAfter(date, -HISTORY_DAYS), daysAfter(date, 1))
+        user() && late.booking
+          ? late.booking.mine(space.id, daysAfter(date, -HISTORY_DAYS), daysAfter(date, 1))
           : { bookings: [], history: [], waiting: [] },
         stage.fetchView(space),
       ]);
@@ -90,6 +90,7 @@ export class DayFeed {
     this.missed = null;
     this.bookings = new Map(own.bookings.map((each) => [each.id, each]));
     this.history = own.history;
+    const isFirst = !screen.day;
     const changed = screen.day?.space === space && screen.day.date === date ? screen.day.merge(day) : null;
     if (changed) screen.selection.cellsChanged(changed, false);
     else screen.render(day);
@@ -97,6 +98,7 @@ export class DayFeed {
     for (const event of missed) this.onEvent(event);
     this.reloadAtNextSlot();
     screen.company?.read(0);
+    if (isFirst) await stage.unfold();
   }
 
   /** As `load`, soon, and once for all that asks for it together. */

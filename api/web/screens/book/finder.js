@@ -6,7 +6,7 @@ import { user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dayName, hoursName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
-import { memberParts } from "./actions.js";
+import { memberParts } from "./late.js";
 import * as requests from "./requests.js";
 import { usualOf } from "./usual.js";
 
@@ -15,13 +15,6 @@ const MAX_OFFERS = 3; // of other times, and of other spaces
 export class Finder {
   constructor(screen) {
     this.screen = screen;
-    this.button = el("button", {
-      type: "button",
-      class: "main book-find",
-      text: say("book.any"),
-      on: { click: () => busy(null, () => this.find()) },
-    });
-    this.usual = el("div", { class: "book-usual", hidden: true });
   }
 
   /** The rows to choose from: no rooms. */
@@ -78,14 +71,14 @@ export class Finder {
 
   /** The button for the usual desk. It comes with a day and stays, so that nothing shifts. */
   offerUsual() {
-    const { day, feed } = this.screen;
+    const { day, feed, usual: node } = this.screen;
     const usual = usualOf(feed.history, day);
-    clear(this.usual).hidden = !usual;
+    clear(node).hidden = !usual;
     if (!usual) return;
     const { booking, date } = usual;
     const when = `${dayName(date, "weekday")}, ${hoursName(booking.starts_at, booking.ends_at)}`;
     const text = say("book.usual", { seat: labelOf(day.space.id, booking.seat_id), when });
     const click = () => busy(null, async () => (await memberParts()).takeUsual(this.screen, usual));
-    this.usual.append(el("button", { type: "button", text, on: { click } }));
+    node.append(el("button", { type: "button", text, on: { click } }));
   }
 }

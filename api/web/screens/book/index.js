@@ -7,23 +7,23 @@
 //   action_bar.js, actions.js, requests.js       what is done with it
 //   member.js                                    what visitors do without: results, own bookings, who's in
 //
+// The finder, the bar and the actions come with controls.js, so whatever needs them goes through `withControls`.
+//
 // Visitors see everything. Logging in keeps their selection, because it is a prepared request (requests.js).
 
-import { onConnection, Problem } from "../../lib/api.js";
+import { onConnection, Problem, pending } from "../../lib/api.js";
 import { clear, el, nextTask } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { late, others } from "../../lib/others.js";
 import { user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { busy, empty, problemText } from "../../lib/ui.js";
-import { ActionBar } from "./action_bar.js";
-import { BookingActions, memberParts } from "./actions.js";
 import { DatePicker, firstOpen } from "./date_picker.js";
 import { DayFeed } from "./feed.js";
 import { Filters } from "./filters.js";
-import { Finder } from "./finder.js";
 import { placeOf } from "./labels.js";
-import * as requests from "./requests.js";
+import { memberParts } from "./late.js";
 import { Selection } from "./selection.js";
 import { Stage } from "./stage.js";
 import { TimePicker } from "./time_picker.js";
@@ -38,28 +38,41 @@ class Screen {
   company = null;
   /** @type {any} */
   preferences = null;
+  /** @type {any} */
+  actions = null;
+  /** @type {any} */
+  bar = null;
+  /** @type {any} */
+  finder = null;
+  /** @type {(() => unknown)[]} */
+  stops = [];
   gone = false;
 
   constructor(container) {
     this.container = container;
     this.feed = new DayFeed(this);
     this.selection = new Selection(this);
-    this.actions = new BookingActions(this);
-    this.finder = new Finder(this);
     this.datePicker = new DatePicker((spaceId, date) => this.visit(spaceId, date));
     this.timePicker = new TimePicker((first, last) => this.selection.setHours(first, last));
     this.filters = new Filters(() => this.stage.filter());
     this.filters.search.addEventListener("keydown", ({ key }) => {
-      if (key === "Enter") busy(null, async () => (await memberParts()).applyTyped(this));
+      if (key === "Enter")
+        busy(null, async () => {
+          const member = await memberParts();
+          this.addControls();
+          await member.applyTyped(this);
+        });
     });
     this.stage = new Stage(this);
-    this.bar = new ActionBar(this);
+    this.said = el("p", { class: "unseen", role: "status" }); // for screen readers, by the bar
+    this.usual = el("div", { class: "book-usual", hidden: true });
+    const find = () => this.withControls(() => busy(null, () => this.finder.find()));
     this.tools = el(
       "div",
       { class: "book-tools", hidden: true },
       this.timePicker.node,
-      this.finder.button,
-      this.finder.usual,
+      el("button", { type: "button", class: "main book-find", text: say("book.any"), on: { click: find } }),
+      this.usual,
       el("div", { class: "book-chips" }, this.timePicker.parts, this.filters.node),
       this.stage.count,
       this.filters.search,
@@ -72,7 +85,8 @@ class Screen {
       clear(this.container).append(el("h1", { text: say("book.title") }), empty(say("book.no-spaces")));
       return () => {};
     }
-    const before = requests.chosen();
+    if (user() || pending("book").waiting()) await others("controls");
+    const before = late.booking?.chosen();
     const wanted = parameters.space || before?.place.space_id || localStorage.getItem(SPACE);
     this.space = this.spaces.find(({ id }) => id === wanted?.toLowerCase()) || this.spaces[0];
     await this.datePicker.prepare(this.space);
@@ -81,12 +95,8 @@ class Screen {
       ? parameters.date
       : (before?.place.starts_at && dateOf(before.place.starts_at)) || firstOpen(this.space);
     this.mount();
-    const stops = [
-      this.feed.start(),
-      this.stage.start(),
-      this.bar.start(),
-      onConnection((connection) => this.actions.connectionChanged(connection)),
-    ];
+    this.stops.push(this.feed.start(), this.stage.start());
+    if (late.booking) this.addControls();
     await busy(null, () => this.feed.load());
     if (before && this.day && this.container.isConnected) this.actions.goOn(before);
     if (user())
@@ -95,8 +105,31 @@ class Screen {
         .catch(() => {});
     return () => {
       this.gone = true;
-      for (const stop of stops) stop();
+      for (const stop of this.stops) stop();
     };
+  }
+
+  addControls() {
+    if (this.bar || this.gone) return;
+    this.actions = new late.booking.BookingActions(this);
+    this.finder = new late.booking.Finder(this);
+    this.bar = new late.booking.ActionBar(this);
+    this.container.append(this.bar.node);
+    this.stops.push(
+      this.bar.start(),
+      onConnection((connection) => this.actions.connectionChanged(connection)),
+    );
+  }
+
+  /** Do what needs the finder, the bar or the actions: at once, or in order when they have come. */
+  withControls(act) {
+    if (this.bar) act();
+    else
+      busy(null, async () => {
+        await others("controls");
+        this.addControls();
+        if (!this.gone) act();
+      });
   }
 
   /** The spaces, as soon as the cluster answers. */
@@ -128,8 +161,7 @@ class Screen {
       this.stage.notice,
       this.stage.nothing,
       this.stage.node,
-      this.bar.said,
-      this.bar.node,
+      this.said,
     );
   }
 
@@ -139,21 +171,22 @@ class Screen {
     this.space = this.spaces.find(({ id }) => id === spaceId);
     localStorage.setItem(SPACE, spaceId);
     this.date = date || firstOpen(this.space);
-    if (this.actions.moving?.space_id === spaceId) this.selection.choose(null);
+    if (this.actions?.moving?.space_id === spaceId) this.selection.choose(null);
     else this.selection.release();
     await busy(null, () => this.feed.load());
   }
 
   /** Draw a day from scratch. */
   render(day) {
-    const place = this.selection.cells && this.actions.place;
+    const { cells } = this.selection;
+    const place = cells && (this.actions?.place ?? this.day.place(cells.row, cells.first, cells.last));
     const isSameDate = this.day?.space === day.space && this.day.date === day.date;
     this.day = day;
-    day.moving = this.actions.moving;
+    day.moving = this.actions?.moving ?? null;
     this.selection.reset(isSameDate);
     this.datePicker.draw(this.spaces, this.space, this.date, user(), day.slots[0]);
     this.filters.draw(this.space, day.rows.length);
-    if (!isSameDate) this.finder.offerUsual();
+    if (!isSameDate) this.finder?.offerUsual();
     this.tools.hidden = !this.selection.hours;
     this.stage.render();
     if (place) this.selection.restore(day.cells(place));

@@ -14,6 +14,7 @@ import { Overview, outlineOf } from "./plan_overview.js";
 
 const MAX_DETAILED = 200; // a floor with more desks is an overview, with labelled desks only where one zooms in
 const READABLE_PIXELS = 28; // a desk's side from which it gets its label there
+const DETAILED_A_FRAME = 16; // so that a tap never waits long for them
 const SETTLE_MS = 120;
 const ZONE_COLOURS = 6; // then they repeat
 const GLYPHS = { free: "", taken: "×", mine: "●", reserved: "/" };
@@ -47,9 +48,11 @@ export class Plan {
     this.desks = svg("g");
     /** @type {Overview | null} */
     this.overview = null;
+    this.nextFrame = 0;
     let timer = 0;
     this.moved = () => {
       clearTimeout(timer);
+      cancelAnimationFrame(this.nextFrame);
       if (this.overview) timer = setTimeout(() => this.detail(), SETTLE_MS);
     };
     this.view.node.addEventListener("scroll", this.moved);
@@ -58,13 +61,20 @@ export class Plan {
 
   /** Draw where the desks stand. Another day of the same plan keeps the drawing and its zoom. */
   render(day) {
-    if (day.space.id !== this.day?.space.id) this.view.zoom = 1;
+    const before = { space: this.day?.space, placed: this.placed };
+    if (day.space.id !== before.space?.id) this.view.zoom = 1;
     this.day = day;
     this.drawn = null;
     this.placed = day.rows.map(({ seat }, row) => ({ seat, row })).filter(({ seat }) => isPlaced(seat));
-    const layout = JSON.stringify([day.space.id, day.space.pictures, this.placed], (key, value) =>
-      key === "slots" ? undefined : value,
-    );
+    // Another date of the same answer has the same objects, and comparing a thousand seats as text is slow.
+    const isSame =
+      day.space === before.space &&
+      this.placed.length === before.placed.length &&
+      this.placed.every(
+        ({ seat, row }, at) => seat === before.placed[at].seat && row === before.placed[at].row,
+      );
+    if (isSame) return;
+    const layout = JSON.stringify([day.space.id, day.space.pictures, this.placed]);
     if (layout === this.layout) return;
     this.layout = layout;
     const floors = floorsOf(this.placed.map(({ seat }) => seat));
@@ -140,11 +150,14 @@ export class Plan {
   detail() {
     const [view, sheet] = [this.view.node, this.view.sheet].map((each) => each.getBoundingClientRect());
     const isReadable = sheet.width / this.width >= READABLE_PIXELS;
+    let missing = 0;
     for (const seat of this.seats.values()) {
       const it = isReadable && this.onScreen(seat.box, sheet);
       const isSeen =
         it && it.right > view.left && it.left < view.right && it.bottom > view.top && it.top < view.bottom;
       if (isSeen && !seat.desk) {
+        missing += 1;
+        if (missing > DETAILED_A_FRAME) continue;
         seat.desk = seat.build();
         this.desks.append(seat.desk.group);
       } else if (!isSeen && seat.desk) {
@@ -153,6 +166,7 @@ export class Plan {
       }
     }
     if (this.drawn) this.paint(...this.drawn);
+    if (missing > DETAILED_A_FRAME) this.nextFrame = requestAnimationFrame(() => this.detail());
   }
 
   /** Where a box is in the window. */

@@ -20,12 +20,15 @@ export function outlineOf(box) {
 export class Overview {
   constructor(boxes) {
     this.outlines = boxes.map(outlineOf);
+    this.painted = "";
     this.paths = LOOKS.map((look) => svg("path", { class: look }));
     this.node = svg("g", { class: "book-overview" }, this.paths);
   }
 
   /** `looks` has one for each box; an unknown one is drawn as taken. Only shapes that change are written. */
   paint(looks) {
+    if (String(looks) === this.painted) return;
+    this.painted = String(looks);
     const data = LOOKS.map(() => "");
     for (const [at, look] of looks.entries()) data[Math.max(0, LOOKS.indexOf(look))] += this.outlines[at];
     for (const [at, path] of this.paths.entries())

@@ -1,16 +1,10 @@
 // What is selected on the booking screen: the hours, and for them perhaps a desk.
 
-import { find } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
-import { late, prepareLogIn } from "../../lib/others.js";
+import { late } from "../../lib/others.js";
 import { user } from "../../lib/session.js";
 import { longestMinutes } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
-import { busy } from "../../lib/ui.js";
-import { memberParts, NOWHERE } from "./actions.js";
-import { covers, statesFor, suits } from "./day.js";
-import * as requests from "./requests.js";
-import { usualHours } from "./usual.js";
+import { covers } from "./day.js";
 
 export class Selection {
   /** @type {any} {row, first, last} of the selected desk, or null. */
@@ -35,7 +29,7 @@ export class Selection {
       this.hours = { first: Math.max(this.hours.first, day.ahead), last: this.hours.last };
       return;
     }
-    const wanted = this.wished ?? usualHours(feed.history);
+    const wanted = this.wished ?? late.booking?.usualHours(feed.history);
     const hours = (wanted && day.between(...wanted)) || day.between("00:00", "24:00");
     this.hours = hours && this.bookablePart(hours);
   }
@@ -60,13 +54,9 @@ export class Selection {
 
   /** Whether a cell can be selected. If the user's limits forbid it, the action bar then says why. */
   can(row, column) {
-    const { actions, day, date, space, feed } = this.screen;
-    if (actions.sending || day.date !== date || day.space.id !== space.id) return false; // another day is on its way
-    const { seat, states, gaps } = day.rows[row];
-    if (!actions.moving) return states[column] === "free";
-    if (column === day.running || !suits(space, actions.moving, seat)) return false;
-    const state = statesFor(space, actions.moving, day.slots, { id: seat.id, slots: states, gaps })[column];
-    return state === "free" || (state === "mine" && feed.bookingAt(row, column)?.id === actions.moving.id);
+    const { actions, day, date, space } = this.screen;
+    if (actions?.sending || day.date !== date || day.space.id !== space.id) return false; // another day is on its way
+    return actions?.moving ? actions.canMoveTo(row, column) : day.rows[row].states[column] === "free";
   }
 
   /** The first of these cells that cannot be selected, or -1. */
@@ -81,22 +71,12 @@ export class Selection {
 
   /** Select cells, or nothing. */
   choose(cells, repeat = "1", whom = "") {
-    const { actions, bar, day, stage } = this.screen;
+    const { screen } = this;
     this.cells = cells;
-    actions.place = cells && day.place(cells.row, cells.first, cells.last);
-    requests.choose(actions.place, { repeat, moving: actions.moving, whom });
-    if (cells) {
-      prepareLogIn();
-      if (cells.first !== this.hours.first || cells.last !== this.hours.last) this.wish(cells);
-      bar.choice(actions.place, {
-        repeat,
-        whom,
-        besides: actions.moving || whom ? null : this.besides(cells),
-        refusal: day.refusal(cells.first, cells.last, cells.row),
-      });
-    } else if (actions.moving && late.book) late.book.showMoving(bar, actions.moving);
-    else bar.hide();
-    stage.update();
+    if (cells && (cells.first !== this.hours.first || cells.last !== this.hours.last)) this.wish(cells);
+    if (cells) screen.withControls(() => this.cells === cells && screen.actions.offer(cells, repeat, whom));
+    else screen.actions?.offer(null, repeat, whom);
+    screen.stage.update();
   }
 
   wish({ first, last }) {
@@ -106,40 +86,29 @@ export class Selection {
     this.wished = [clock(slots[first].starts_at), end.startsWith(date) ? clock(end) : "24:00"];
   }
 
-  /** The user's booking of another desk at these hours, while it can still be moved there. */
-  besides({ row, first, last }) {
-    const { day, feed } = this.screen;
-    const isRoom = (at) => day.rows[at]?.seat.capacity;
-    if (first === day.running || isRoom(row)) return null;
-    return feed
-      .ownDuring(first, last)
-      .find((each) => Date.parse(each.starts_at) > Date.now() && !isRoom(day.rowOf.get(each.seat_id)));
-  }
-
   /** The day was drawn again: what was selected, or is being booked, stays if it can. */
   restore(cells) {
-    const { actions, stage } = this.screen;
-    if (actions.sending) {
-      actions.sending = cells || NOWHERE;
+    const { actions } = this.screen;
+    if (actions?.sending) {
       this.cells = cells;
-      stage.showSending(actions.sending);
+      actions.markSending(cells);
     } else if (cells && this.isFree(cells)) this.choose(cells);
     else this.release();
   }
 
   /** Nothing is selected or being moved any more. */
   release() {
-    this.screen.actions.setMoving(null);
+    this.screen.actions?.setMoving(null);
     if (this.screen.day) this.choose(null);
   }
 
   dismiss() {
-    if (!this.screen.actions.sending) this.release();
+    if (!this.screen.actions?.sending) this.release();
   }
 
   setHours(first, last) {
     this.wish({ first, last: Math.min(last, first + this.longest() - 1) });
-    if (this.cells && !this.screen.actions.sending) {
+    if (this.cells && !this.screen.actions?.sending) {
       const cells = { row: this.cells.row, ...this.hours };
       this.choose(this.isFree(cells) ? cells : null);
     }
@@ -161,49 +130,34 @@ export class Selection {
   propose(cells) {
     this.choose(cells);
     this.screen.stage.reveal(cells);
-    this.screen.bar.focusButton();
+    this.screen.withControls(() => this.screen.bar.focusButton());
   }
 
   /** Enter on a cell of the timeline books what is selected there; elsewhere it is a tap. */
   enter(row, column) {
-    if (this.cells && covers(this.cells, row, column)) find(this.screen.bar.node, ".main")?.click();
+    if (this.cells && covers(this.cells, row, column))
+      this.screen.withControls(() => this.screen.bar.pressButton());
     else this.screen.stage.grid.pick(row, column);
   }
 
   /** A cell that cannot be selected was pressed: say why, and offer what is free near the wanted hours. */
   explain(row, column, { first, last } = { first: column, last: column }) {
-    const { actions, bar, day, feed } = this.screen;
-    if (actions.sending) return;
-    const state = day.state(row, column);
-    if (!["mine", "taken", "closed", "reserved"].includes(state)) return;
-    this.release();
-    if (state === "mine") {
-      const booking = feed.bookingAt(row, column);
-      busy(null, async () => (await memberParts()).showOwn(this.screen, booking, row));
-      return;
-    }
-    const seat = day.rows[row].seat.label;
-    const groups = day.whose(row)?.groups.map((each) => each.name);
-    const text = say(`book.is-${state}`, { seat, groups: groups?.join(", ") });
-    bar.taken(text, day.place(row, first, last), day.near(row, first, last));
+    const { screen } = this;
+    const { day } = screen;
+    screen.withControls(() => screen.day === day && screen.actions.explain(row, column, first, last));
   }
 
   /** Redraw cells that changed; `lit` if that happened just now. A selection that was taken becomes an offer. */
   cellsChanged(changed, lit = true) {
     if (!changed.length) return;
-    const { actions, bar, day, stage } = this.screen;
+    const { actions, day, stage } = this.screen;
     stage.redraw(changed, lit);
     const { cells } = this;
-    if (!cells || actions.sending) return;
+    if (!cells || actions?.sending) return;
     const lost = changed.filter(([row, column]) => covers(cells, row, column) && !this.can(row, column));
     if (!lost.length) return;
-    const { row, first, last } = cells;
     this.release();
-    if (lost.some(([, column]) => day.state(row, column) === "taken"))
-      bar.taken(
-        say("book.taken", { seat: day.rows[row].seat.label }),
-        day.place(row, first, last),
-        day.near(row, first, last),
-      );
+    if (lost.some(([, column]) => day.state(cells.row, column) === "taken"))
+      this.screen.withControls(() => this.screen.day === day && this.screen.actions.lost(cells));
   }
 }

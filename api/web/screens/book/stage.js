@@ -3,9 +3,10 @@
 //
 // Only what is visible is built, a page of desks at a time, and an update touches only what changed.
 
-import { clear, el, find, icon, nextTask } from "../../lib/dom.js";
+import { clear, el, find, findAll, icon, inSteps, nextTask } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { late, others } from "../../lib/others.js";
+import { measure } from "../../lib/plan/desk.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
 import { daysAfter } from "../../lib/time.js";
 import { busy, empty } from "../../lib/ui.js";
@@ -40,16 +41,17 @@ export class Stage {
     this.plan = new Plan((row) => screen.selection.pressSeat(row));
     this.list = new DeskList((row, byKey) => {
       screen.selection.pressSeat(row);
-      if (byKey && screen.selection.cells) screen.bar.focusButton(); // or it would be a Tab for each desk away
+      // Or the button would be a Tab for each desk away.
+      if (byKey && screen.selection.cells) screen.withControls(() => screen.bar.focusButton());
     });
     /** @type {any} The list or the timeline, whichever is shown. */
     this.view = this.list;
-    this.tabs = el("div", {
-      class: "book-tabs",
-      role: "group",
-      "aria-label": say("book.layout"),
-      hidden: true,
-    });
+    this.tabs = el(
+      "div",
+      { class: "book-tabs", role: "group", "aria-label": say("book.layout"), hidden: true },
+      this.tab("plan", "map"),
+      this.tab("grid", "list"),
+    );
     this.count = el("span", { class: "book-count quiet", role: "status" });
     this.notice = el("p", { class: "book-notice", role: "status" });
     this.nothing = el("div", { class: "card", hidden: true });
@@ -82,11 +84,32 @@ export class Stage {
     if (!hasPlan && !PHONE.matches) await others("timeline").catch(() => {});
   }
 
-  /** Lay out the first plan in a task of its own: code that runs for the first time is slow. */
-  async prepare(day) {
-    await nextTask();
-    this.layOutPlan(day);
-    await nextTask();
+  /** Build the parts of the first day bit by bit, so that `render` has little left to do. */
+  prepare(day) {
+    return inSteps(
+      () => day.space.seats.some(isPlaced) && measure(""),
+      () => this.layOutPlan(day),
+      () => {
+        this.list.render(day);
+        if (this.plan.width || PHONE.matches)
+          for (const row of [...day.rows.keys()].slice(0, LIST_PAGE)) this.list.build(row);
+      },
+      () => say("book.free-of", { count: 0 }),
+    );
+  }
+
+  /**
+   * After the first `render`: let the browser lay out the controls, the plan and the desks in a task each. Together
+   * they would block a phone for a tenth of a second. Each stands below or beside the one before, so nothing shifts.
+   */
+  async unfold() {
+    const parts = [this.node, this.desks];
+    for (const part of parts) part.classList.add("book-waits");
+    for (const part of [null, ...parts]) {
+      await nextTask();
+      part?.classList.remove("book-waits");
+      this.node.getBoundingClientRect();
+    }
   }
 
   layOutPlan(day) {
@@ -107,31 +130,30 @@ export class Stage {
     this.map.hidden = layout !== "plan";
     this.view = (wantsGrid && this.grid) || this.list;
     this.view.render(day);
-    this.desks.replaceChildren(this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
+    if (this.desks.firstChild !== this.view.node)
+      this.desks.replaceChildren(this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
     Object.assign(this.node.dataset, { layout, day: `${day.space.id} ${day.date}` });
     this.drawTabs(hasPlan, layout);
     this.pages = 1;
     this.filter();
   }
 
-  drawTabs(hasPlan, layout) {
-    const hadFocus = this.tabs.contains(document.activeElement);
-    const tab = (name, drawing, text) => {
-      const click = async () => {
-        localStorage.setItem(LAYOUT, name);
-        await this.fetchView(this.screen.space);
-        this.render();
-      };
-      const pressed = String(name === layout);
-      const attributes = { type: "button", "aria-pressed": pressed, data: { layout: name }, on: { click } };
-      return el("button", attributes, icon(drawing), el("span", { text }));
+  tab(layout, drawing) {
+    const click = async () => {
+      localStorage.setItem(LAYOUT, layout);
+      await this.fetchView(this.screen.space);
+      this.render();
     };
+    return el("button", { type: "button", data: { layout }, on: { click } }, icon(drawing), el("span"));
+  }
+
+  drawTabs(hasPlan, layout) {
+    const names = { plan: say("book.plan"), grid: say(PHONE.matches ? "book.list" : "book.timeline") };
     this.tabs.hidden = !hasPlan;
-    this.tabs.replaceChildren(
-      tab("plan", "map", say("book.plan")),
-      tab("grid", "list", say(PHONE.matches ? "book.list" : "book.timeline")),
-    );
-    if (hadFocus) find(this.tabs, "[aria-pressed=true]").focus();
+    for (const tab of findAll(this.tabs, "button")) {
+      tab.setAttribute("aria-pressed", String(tab.dataset.layout === layout));
+      setText(tab.lastChild, names[tab.dataset.layout]);
+    }
   }
 
   /** Show the desks that pass the filters. The list is sorted only here, so no update moves a desk. */
@@ -196,7 +218,7 @@ export class Stage {
   noticeText() {
     const { bar, day, feed, selection } = this.screen;
     const { first, last } = selection.hours;
-    const refusal = bar.mode !== "done" && day.refusal(first, last);
+    const refusal = bar?.mode !== "done" && day.refusal(first, last);
     if (!refusal) return "";
     const [own] = feed.ownDuring(first, last);
     const isSeated = own && refusal.code === "seated-elsewhere";

@@ -8,7 +8,8 @@ import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, daysAfter, hoursName, localText } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
 import { form } from "../admin/forms.js";
-import { opensThrough, statesFor } from "../book/day.js";
+import { opensThrough } from "../book/day.js";
+import { statesFor } from "../book/moving.js";
 import { act, path } from "./actions.js";
 import { zoneOf } from "./labels.js";
 

@@ -14,7 +14,7 @@ import { hash, note } from "../../lib/route.js";
 import { isLive, placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, daysAfter, foreignZone, hoursName, today } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
-import { statesFor } from "../book/day.js";
+import { statesFor } from "../book/moving.js";
 import { meetingNotes } from "../rooms/attendees.js";
 import { allPages } from "./data.js";
 import { slotsOf, zoneOf } from "./labels.js";

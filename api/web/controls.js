@@ -1,0 +1,21 @@
+// What answers a press, and what a member's first screen has beyond a visitor's: the action bar, the log-in dialog,
+// the account menu. One small file, which lib/others.js fetches at the first movement of a pointer, finger or key, and
+// at once for who is logged in.
+
+import { mayLeave, navigate } from "./lib/dialog.js";
+import { learn } from "./lib/i18n.js";
+import { deliver, late } from "./lib/others.js";
+import en from "./locales/en.json" with { type: "json" };
+import ru from "./locales/ru.json" with { type: "json" };
+import { ActionBar } from "./screens/book/action_bar.js";
+import { BookingActions } from "./screens/book/actions.js";
+import { Finder } from "./screens/book/finder.js";
+import { chosen, mine } from "./screens/book/requests.js";
+import { usualHours } from "./screens/book/usual.js";
+import { accountMenu } from "./screens/login/account_menu.js";
+import { openLogIn } from "./screens/login/index.js";
+
+learn({ en, ru });
+late.controls = { accountMenu, mayLeave, navigate, openLogIn };
+late.booking = { ActionBar, BookingActions, Finder, chosen, mine, usualHours };
+deliver([], "controls");

@@ -1,0 +1,24 @@
+// Where a booking can be moved to.
+
+/** Whether a booking can move to a seat: a desk to a desk, a room to a room that holds its attendees. */
+export function suits(space, booking, seat) {
+  const isRoom = space.seats.some((each) => each.id === booking.seat_id && each.capacity);
+  if (!isRoom || !seat?.capacity) return !isRoom && !seat?.capacity;
+  const invited = (booking.attendees ?? []).filter((each) => each.status === "invited");
+  return seat.id === booking.seat_id || invited.length < seat.capacity;
+}
+
+/** The states of a seat of `availability` for a booking that moves: a gap that only it causes is free. */
+export function statesFor(space, booking, slots, { id, slots: states, gaps }) {
+  if (id !== booking.seat_id || !gaps?.length) return states;
+  const isNear = (one, other, ms) =>
+    Date.parse(one.starts_at) < Date.parse(other.ends_at) + ms &&
+    Date.parse(other.starts_at) < Date.parse(one.ends_at) + ms;
+  const gapMs = space.room_gap_minutes * 60_000;
+  const others = slots.filter(
+    (slot, at) => ["taken", "mine"].includes(states[at]) && !gaps.includes(at) && !isNear(slot, booking, 0),
+  );
+  const isOwnGap = (slot) =>
+    isNear(slot, booking, gapMs) && !others.some((each) => isNear(slot, each, gapMs));
+  return states.map((state, at) => (gaps.includes(at) && isOwnGap(slots[at]) ? "free" : state));
+}
