@@ -18,6 +18,7 @@ from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.bookings.placement import is_retired as is_seat_retired
 from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from deskraft.statemachine.booking.policies import closed_zones, may_act_for
+from deskraft.statemachine.booking.rooms.limits import is_overfull
 from deskraft.statemachine.booking.rooms.model import Meeting
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Hours, Policy, Seat, Space, SpecialDays
@@ -313,10 +314,12 @@ def subject_of(booking: Booking, state: State) -> str:
 
 
 def is_seat_unavailable(state: State, booking: Booking) -> bool:
-    """Whether the seat of a booking is out of service at its time, or retired: the booking was kept, and needs another one."""
+    """Whether the seat of a booking is out of service at its time, retired or too small: the booking was kept, and needs another one."""
     place = booking.space_id, booking.seat_id
-    return is_seat_retired(state, *place) or state.occupancy.out_of_service(
-        *place, booking.start_cell, booking.end_cell
+    return (
+        is_seat_retired(state, *place)
+        or is_overfull(state, booking)
+        or state.occupancy.out_of_service(*place, booking.start_cell, booking.end_cell)
     )
 
 

@@ -17,7 +17,7 @@ BookingStatus = Annotated[
 ]
 SeatUnavailable = Annotated[
     bool,
-    Meta(description="The seat is retired or out of service at that time, so the booking needs another."),
+    Meta(description="The seat is retired, too small or out of service, so the booking needs another."),
 ]
 
 

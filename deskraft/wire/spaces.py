@@ -70,7 +70,7 @@ class AvailabilityView(Struct, frozen=True):
     refusals: Annotated[
         list[SlotRefusalView | None],
         Meta(
-            description="One for each slot, for a new booking of the reader's own. Left out when none is refused."
+            description="One for each slot, for a new desk booking of the reader's own. Left out when none is refused."
         ),
     ] = []
     max_minutes: Annotated[
@@ -83,6 +83,8 @@ class AvailabilityView(Struct, frozen=True):
             description="Seats for which the reader has no pass on this date. Left out when there are none."
         ),
     ] = []
+    room_refusals: Annotated[list[SlotRefusalView | None], Meta(description="As `refusals`, for rooms.")] = []
+    room_max_minutes: Annotated[int | None, Meta(description="As `max_minutes`, for rooms.")] = None
 
 
 class SeatHistoryView(Struct, frozen=True):

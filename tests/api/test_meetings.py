@@ -5,6 +5,7 @@ import re
 import msgspec
 import pytest
 
+from deskraft.api.spaces.spaces import admin
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.transports import Delivery
 from deskraft.node.delivery.transports.mail import MailTransport
@@ -14,7 +15,7 @@ from deskraft.statemachine.limits import ERASED_MEETINGS_PER_ENTRY, MAX_ADDRESSE
 from scripts.tools.model.derived import differences
 from scripts.tools.servers.mail_server import mail_server
 from tests.api.conftest import SECRET, expect_problem
-from tests.api.test_admin_spaces import good
+from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_calendars import opened
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_people import erase
@@ -286,3 +287,35 @@ async def test_a_series_refuses_what_a_booking_refuses(office):
     ):
         await expect_problem(await office.node.post(SERIES, body, office.admin), status, code)
     assert not office.node.replica.state.bookings.by_id
+
+
+@pytest.mark.parametrize("in_parts", [False, True])
+@pytest.mark.parametrize(("change", "then"), [({"capacity": 2}, "keep"), ({"kind": "desk"}, "cancel")])
+@pytest.mark.parametrize("in_bulk", [False, True])
+async def test_a_room_that_shrinks_lists_the_meetings_that_no_longer_fit(
+    office, monkeypatch, in_bulk, change, then, in_parts
+):
+    if in_parts:
+        monkeypatch.setattr(admin, "MAX_AFFECTED", 0)
+    node, large, alone = office.node, await meeting(office), await office.book("A1", 12)
+
+    async def send(**more):
+        if in_bulk:
+            body = {"change": [{"id": "A1"} | change, {"id": "A3", "retired": True}]}
+            return await node.post(f"{HQ}/seat-changes", body | more, office.admin)
+        return await node.patch(f"{HQ}/seats/A1", change | more, office.admin)
+
+    affected = (await expect_problem(await send(), 409, "affected-changed"))["affected"]
+    assert [f"{BOOKINGS}/{each['id']}" for each in affected["bookings"]] == [large]
+    await good(await send(affected_token=affected["token"], if_affected=then))
+    await tick(office)
+    seen = [await office.get(each) for each in (large, alone)]
+    expected = ("confirmed", True) if then == "keep" else ("cancelled", False)
+    assert [(each["status"], each["seat_unavailable"]) for each in seen] == [expected, ("confirmed", False)]
+
+
+async def test_an_import_does_not_shrink_a_room_under_a_meeting(office):
+    await meeting(office)
+    body = {"what": "seats", "space_id": "hq", "csv": "seat,capacity\nA1,2\nB1,2"}
+    refused = await (await office.node.post("/api/v1/admin/import", body, office.admin)).json()
+    assert [(each["line"], each["code"]) for each in refused["lines"]] == [(2, "meetings-too-large")]

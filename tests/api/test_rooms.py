@@ -167,6 +167,16 @@ async def test_the_running_slot_in_a_gap_is_not_offered(office):
     assert await office.rooms("time=10:00&here=true", office.bob) == ["B1"]
 
 
+async def test_availability_has_the_limits_of_rooms_apart(office):
+    await office.set(room_policy={"daily_minutes": 120}, room_gap_minutes=15)
+    for hour, left in ((10, 60), (14, 0)):
+        await office.book("A1", hour, token=office.bob)
+        page, _ = await row_of(office, "A1")
+        assert page["room_max_minutes"] == left and not {"refusals", "max_minutes"} & page.keys()
+    assert [each["code"] for each in page["room_refusals"]] == ["too-much-that-day"] * 14
+    assert "room_refusals" not in (await row_of(office, "A1", 2))[0]
+
+
 async def test_a_cancellation_serves_who_waits_beside_it(office):
     await office.set(room_gap_minutes=15)
     first = await office.book("A1", 10)

@@ -1,5 +1,7 @@
 """Rooms on the page: finding one, inviting, declining, and setting one up."""
 
+from datetime import date, timedelta
+
 import pytest
 from playwright.async_api import expect
 
@@ -63,6 +65,22 @@ async def test_a_meeting_from_the_search_to_a_decline(node, open_page, language,
     await expect(page.locator("[data-booking]")).not_to_contain_text("bob, Vera")
     await page.locator("[data-act=attendees]").click()
     await expect(page.locator("dialog [data-attendee=declined]")).to_contain_text("bob")
+
+
+async def test_a_weekly_meeting_names_the_days_that_are_taken(node, open_page):
+    office = await Office().open(node)
+    second = date.fromisoformat(MONDAY) + timedelta(7)
+    await office.book("A1", token=office.admin, starts_at=f"{second}T14:00:00+03:00")
+    page = await own_screen(node, open_page, "rooms", language="en", device="phone")
+    await page.locator("[name=date]").fill(MONDAY)
+    await page.locator("[name=time]").select_option("14:00")
+    await expect(page.locator("[data-room=A1]")).to_contain_text("14:00")
+    await page.locator("[data-room=A1] button").click()
+    await invite(page, "bob", "member")
+    await page.locator("dialog [name=weeks]").select_option("4")
+    await submit(page)
+    await expect(page.locator(".toast")).to_contain_text("3 of 4")
+    assert len((await office.get(BOOKINGS, office.bob))["items"]) == 3
 
 
 async def test_the_booking_screen_finds_desks_and_books_rooms(node, open_page):

@@ -14,11 +14,12 @@ from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of, text_of
+from deskraft.statemachine.booking.rooms.limits import shrinks
 from deskraft.statemachine.limits import MAX_PLACE, MAX_PLAN_SIZE, MAX_ROOM_CAPACITY
 from deskraft.statemachine.spaces.imports.model import ImportSeats, SeatsOfSpace
 from deskraft.statemachine.spaces.imports.rules import UNCHANGED
 from deskraft.statemachine.spaces.spaces.model import Attribute, SeatDetails, Space
-from deskraft.statemachine.spaces.spaces.rules import FULL_TURN
+from deskraft.statemachine.spaces.spaces.rules import FULL_TURN, affected_by_seat
 from deskraft.statemachine.spaces.spaces.seat_fields import Condition, FieldValue
 from deskraft.statemachine.state import State
 from deskraft.wire.names import NameIndex, name_key, seat_ids_for
@@ -149,7 +150,13 @@ def _details(
     if "attributes" in row.cells:
         given["attributes"] = _attributes(row, ledger)
     given |= {name: _number(row, name) for name in _NUMBERS if name in row.cells}
-    return replace(before, **given, **_kind_and_capacity(row, before, ledger))
+    after: SeatDetails = replace(before, **given, **_kind_and_capacity(row, before, ledger))
+    if shrinks(state, after) and affected_by_seat(state, after, state.now_ms):
+        detail = (
+            f"meetings in {before.label} would no longer fit: edit the room itself, to keep or cancel them"
+        )
+        raise row.error("capacity", "meetings-too-large", detail, before.label)
+    return after
 
 
 def _kind_and_capacity(row: Row, before: SeatDetails, ledger: Ledger) -> dict[str, Any]:

@@ -46,6 +46,7 @@ from deskraft.api.spaces.spaces.schemas import (
     SpaceChangeBody,
 )
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.rooms.limits import shrinks
 from deskraft.statemachine.limits import MAX_AFFECTED, MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -322,6 +323,9 @@ def _reviewed(context: RequestContext, state: State, command: Command | None) ->
 
 
 def _scans_much(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> bool:
+    if isinstance(command, ChangeSeats):
+        shrunk = (each.seat_id for each in command.changed if shrinks(state, each))
+        return sum(len(state.occupancy.seat(command.space_id, each) or ()) for each in shrunk) > MAX_AFFECTED
     if not isinstance(command, ReviseSpace) or command.offsets is None:
         return False
     seats = taken_days(state, command.space_id)

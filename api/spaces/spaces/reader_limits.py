@@ -8,6 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import date
+from zoneinfo import ZoneInfo
+
+from msgspec.structs import replace
 
 from deskraft.api.core.content import Content, KeptAnswers
 from deskraft.api.core.json_encoding import encode
@@ -18,6 +21,7 @@ from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.prices import is_required_somewhere
 from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Policy, Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
@@ -29,6 +33,8 @@ MAX_WORK = (
 SHORTEST_RUN = 2  # slots; fewer are judged sooner one by one
 _TRIAL_ID = "?"  # no booking has it
 
+_Decide = Callable[[int, int], decision.Denial | None]  # of a first slot and a number of slots
+
 
 def trial_place(state: State, space: Space, start_cell: int, slots: int) -> BookSeat:
     """A time on the first desk of a space, to ask `decide` about any desk."""
@@ -39,14 +45,21 @@ def trial_place(state: State, space: Space, start_cell: int, slots: int) -> Book
 def limits_json(
     kept: KeptAnswers, state: State, space: Space, day: date, reader_id: str, now_ms: int
 ) -> bytes:
-    """The members `refusals`, `no_pass_seats` and `max_minutes`, each after a comma; empty when nothing binds the reader. "" is an anonymous user."""
+    """The members of `AvailabilityView` from `refusals` on, each after a comma; empty when nothing binds the reader.
+
+    "" is an anonymous user.
+    """
     if not reader_id or not (state.spaces.rules or state.accounts.own_limits):
         return b""
     policy = policies.policy_for(state, reader_id, space.id) or NO_POLICY
     own = state.accounts.own_limits.get(reader_id)
     pays = is_required_somewhere(state, reader_id, space.id)
     if (
-        policy == NO_POLICY and own is None and not state.spaces.exclusive and not pays
+        policy == NO_POLICY
+        and own is None
+        and not state.spaces.exclusive
+        and not pays
+        and space.id not in state.spaces.rooms
     ) or policies.is_administrator(state, reader_id):
         return b""
     standing = policy, own and own.barred, policies.is_staff(state, reader_id, space.id), state.version
@@ -72,22 +85,51 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
         return b""
     context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
     first_slot = trial_place(state, space, start_cell, 1)
-    minutes = personal_limits.most_minutes(state, context, reader_id, first_slot)
-    longest = count if minutes is None else minutes // space.slot_minutes
     payer = payer_for(state, context, reader_id, reader_id, first_slot)
     shown = [seat.id for seat in seats_shown(state, space, reader_id)] if payer else []
     unpaid = [each for each in shown if payer and payer.breach(each)]
     no_pass = payer.breach_of_all(shown) if payer else None
+    room_id = min(state.spaces.rooms.get(space.id, ()), default="")
+
+    def place(first: int, slots: int) -> BookSeat:
+        return trial_place(state, space, start_cell + first * space.slot_cells, slots)
 
     def decide(first: int, slots: int) -> decision.Denial | None:
-        want = trial_place(state, space, start_cell + first * space.slot_cells, slots)
-        return decision.decide(state, context, reader_id, want, begun=True, any_seat=True) or no_pass
+        return (
+            decision.decide(state, context, reader_id, place(first, slots), begun=True, any_seat=True)
+            or no_pass
+        )
 
+    def decide_room(first: int, slots: int) -> decision.Denial | None:
+        """The limits alone: `decide` would add the gap of this one room."""
+        if (start_cell + (first + 1) * space.slot_cells) * CELL_MS <= now_ms:
+            return "past", None
+        want = replace(place(first, slots), seat_id=room_id)
+        return personal_limits.first_breach(state, context, reader_id, reader_id, want, None, ())
+
+    def members(prefix: bytes, seat_id: str, policy: Policy, decide: _Decide) -> bytes:
+        minutes = personal_limits.most_minutes(
+            state, context, reader_id, replace(first_slot, seat_id=seat_id)
+        )
+        longest = count if minutes is None else minutes // space.slot_minutes
+        # Who may book a run may book each slot of it. Only the horizon looks at the start alone, so a day that it cuts is judged slot by slot.
+        if now_ms < policies.horizon_ms(policy, start_cell + (count - 1) * space.slot_cells):
+            longest = 0
+        refusals = _refusals(context, zone, decide, count, longest)
+        text = b',"%brefusals":%b' % (prefix, encode(refusals)) if any(refusals) else b""
+        return text if minutes is None else text + b',"%bmax_minutes":%d' % (prefix, minutes)
+
+    text = members(b"", first_slot.seat_id, policy, decide)
+    if room_id:
+        text += members(b"room_", room_id, state.spaces.rules[space.id].room_policy or NO_POLICY, decide_room)
+    return text + b',"no_pass_seats":' + encode(unpaid) if unpaid else text
+
+
+def _refusals(
+    context: ApplyContext, zone: ZoneInfo, decide: _Decide, count: int, longest: int
+) -> list[SlotRefusalView | None]:
     refusals: list[SlotRefusalView | None] = [None] * count
     context.allow(MAX_WORK)
-    # Who may book a run may book each slot of it. Only the horizon looks at the start alone, so a day that it cuts is judged slot by slot.
-    if now_ms < policies.horizon_ms(policy, start_cell + (count - 1) * space.slot_cells):
-        longest = 0
     number, denial = 0, None
     while number < count and not context.exhausted:
         if denial is None and (allowed := _allowed_run(decide, number, min(count - number, longest))):
@@ -99,12 +141,10 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
             next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
             refusals[number] = SlotRefusalView(denial[0], limit.value or None, limit.left, until, next_start)
         number += 1
-    text = b',"refusals":' + encode(refusals) if any(refusals) else b""
-    text += b',"no_pass_seats":' + encode(unpaid) if unpaid else b""
-    return text if minutes is None else text + b',"max_minutes":%d' % minutes
+    return refusals
 
 
-def _allowed_run(decide: Callable[[int, int], decision.Denial | None], first: int, slots: int) -> int:
+def _allowed_run(decide: _Decide, first: int, slots: int) -> int:
     """How many of these slots, from the first on, can be booked in one run; at least half of the most, or 0 for a few."""
     while slots >= SHORTEST_RUN:
         if decide(first, slots) is None:

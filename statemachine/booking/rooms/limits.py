@@ -8,7 +8,7 @@ from deskraft.statemachine.booking.approval.held_places import approved_place, p
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.policies import Breach, range_of
 from deskraft.statemachine.record import CELL_MINUTES
-from deskraft.statemachine.spaces.spaces.model import Limit
+from deskraft.statemachine.spaces.spaces.model import Limit, SeatDetails
 from deskraft.statemachine.store.occupancy import SeatDays, cells_between
 from deskraft.statemachine.store.tables import Tables
 
@@ -17,6 +17,20 @@ def capacity_of(tables: Tables, space_id: str, seat_id: str) -> int:
     """How many people a room holds; 0 for a desk."""
     details = tables.spaces.details_of(space_id, seat_id)
     return 0 if details is None else details.capacity
+
+
+def is_overfull(tables: Tables, booking: Booking, capacity: int | None = None) -> bool:
+    """Whether a booking has more people than its seat holds, or would hold with this capacity."""
+    meeting = tables.meetings.by_booking.get(booking.id)
+    if meeting is None:
+        return False
+    capacity = capacity_of(tables, booking.space_id, booking.seat_id) if capacity is None else capacity
+    return meeting.headcount > max(1, capacity)
+
+
+def shrinks(tables: Tables, details: SeatDetails) -> bool:
+    """Whether these details make a room smaller, or a desk."""
+    return details.capacity < capacity_of(tables, details.space_id, details.seat_id)
 
 
 def gap_cells(tables: Tables, space_id: str, seat_id: str) -> int:
@@ -43,8 +57,7 @@ def move_breach(tables: Tables, booking: Booking, want: BookSeat) -> Breach | No
     capacity = capacity_of(tables, want.space_id, want.seat_id)
     if bool(capacity) != tables.spaces.is_room(booking.space_id, booking.seat_id):
         return "other-kind", Limit(0)
-    meeting = tables.meetings.by_booking.get(booking.id)
-    if meeting is not None and meeting.headcount > max(1, capacity):
+    if is_overfull(tables, booking, capacity):
         return "over-capacity", Limit(max(1, capacity))
     return None
 

@@ -13,6 +13,7 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
 from deskraft.statemachine.limits import MAX_CELL, MAX_SEATS_PER_SPACE
 from deskraft.statemachine.outcomes import Code, Outcome
@@ -47,9 +48,11 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     put = (*command.changed, *command.added)
     freed = [(each, spaces.freed_by(tables, each, listed=each.seat_id in listed)) for each in put]
     retired = tuple(each.seat_id for each in command.changed if each.retired and each.seat_id in listed)
-    if retired:
+    shrunk = tuple(each.seat_id for each in command.changed if rooms.shrinks(tables, each))
+    if retired or shrunk:
+        closing = [(0, MAX_CELL)] if retired else []
         pending.begin(
-            tables, context, actor, command.consent, (before.id, ""), [(0, MAX_CELL)], seat_ids=retired
+            tables, context, actor, command.consent, (before.id, ""), closing, seat_ids=retired, shrunk=shrunk
         )
     _store(tables, context, actor, before, command)
     spaces.settle(tables, context, actor, touched, command.consent)
@@ -82,9 +85,9 @@ def why_not_seats(tables: Tables, command: ChangeSeats) -> Code | None:
 
 
 def affected_by_seats(tables: Tables, command: ChangeSeats, now_ms: int) -> list[Booking]:
-    """The bookings of the seats that the change retires, seat by seat."""
-    retired = (each for each in command.changed if each.retired)
-    return [booking for each in retired for booking in spaces.affected_by_seat(tables, each, now_ms)]
+    """The bookings of the seats that the change retires or makes too small, seat by seat."""
+    seats = (each for each in command.changed if each.retired or rooms.shrinks(tables, each))
+    return [booking for each in seats for booking in spaces.affected_by_seat(tables, each, now_ms)]
 
 
 def deletable_seats(tables: Tables, space_id: str) -> set[str]:

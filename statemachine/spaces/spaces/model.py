@@ -262,6 +262,7 @@ class PendingChange(Record, frozen=True):
     next_seat_id: str = ""
     next_day: int = 0
     seat_ids: tuple[str, ...] = ()  # if given, these seats alone
+    shrunk: tuple[str, ...] = ()  # rooms whose meetings are affected too, if they no longer fit
 
 
 class ChangeConsent(Record, frozen=True):

@@ -19,6 +19,7 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.history import placed_at_ms
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingAffected
+from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.closing import closed_around
@@ -38,6 +39,7 @@ def begin(
     closing: Sequence[tuple[int, int]],
     timetables: tuple[Timetable, Timetable] | None = None,
     seat_ids: tuple[str, ...] = (),
+    shrunk: tuple[str, ...] = (),
 ) -> None:
     """Leave the bookings of a reviewed change to later entries. `place` is a space and one of its seats, or "" for all, or for `seat_ids`.
 
@@ -48,21 +50,25 @@ def begin(
         change = PendingChange(
             context.revision, *place, tuple(closing), timetables, actor_id, consent.then, consent.reason, consent.review.at_ms, now_ms, now_ms
         )  # fmt: skip
-        tables.pending_changes.put(replace(change, seat_ids=seat_ids))
+        tables.pending_changes.put(replace(change, seat_ids=seat_ids, shrunk=shrunk))
 
 
 def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
     """Go on with the change of this revision. Every call finishes at least one day of one seat."""
     change = tables.pending_changes.by_revision[revision]
     known = change.space_id in tables.spaces.by_id
-    seat_ids = sorted(change.seat_ids or tables.occupancy.seat_ids(change.space_id)) if known else []
+    seat_ids = (
+        sorted({*change.seat_ids, *change.shrunk} or tables.occupancy.seat_ids(change.space_id))
+        if known
+        else []
+    )
     context.work += len(seat_ids) // SORTED_PER_WORK
-    advanced = False
+    advanced, closing, shrunk = False, set(change.seat_ids), set(change.shrunk)
     for seat_id in seat_ids[bisect_left(seat_ids, change.next_seat_id) :]:
         if change.seat_id not in ("", seat_id):
             continue
         by_day = tables.bookings.live_by_seat.get(seat_name(change.space_id, seat_id), {})
-        days = sorted(by_day)
+        days, is_closing = sorted(by_day), not closing or seat_id in closing
         context.work += 1 + len(days) // SORTED_PER_WORK
         for day in days[bisect_left(days, change.next_day if seat_id == change.next_seat_id else 0) :]:
             if advanced and context.exhausted:
@@ -71,16 +77,32 @@ def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
                 return
             advanced = True
             for booking_id in by_day.get(day, ()):
-                _settle(tables, context, change, tables.bookings.by_id[booking_id])
+                _settle(
+                    tables,
+                    context,
+                    change,
+                    tables.bookings.by_id[booking_id],
+                    is_closing=is_closing,
+                    is_shrunk=seat_id in shrunk,
+                )
     tables.pending_changes.drop(revision)
 
 
-def _settle(tables: Tables, context: ApplyContext, change: PendingChange, booking: Booking) -> None:
+def _settle(
+    tables: Tables,
+    context: ApplyContext,
+    change: PendingChange,
+    booking: Booking,
+    *,
+    is_closing: bool,
+    is_shrunk: bool,
+) -> None:
     context.work += BOOKING_WORK
+    is_overfull = is_shrunk and rooms.is_overfull(tables, booking)
     if (
         booking.status not in LIVE
         or booking.end_cell * CELL_MS <= context.now_ms
-        or not _is_closed(change, booking)
+        or not (is_overfull or (is_closing and _is_closed(change, booking)))
     ):
         return
     placed_ms = placed_at_ms(tables, booking)

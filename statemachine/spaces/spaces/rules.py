@@ -32,6 +32,7 @@ from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
 from deskraft.statemachine.booking.policies import is_policy_sound
+from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.waitlist.refit import (
     are_windows_sound,
     offer_seats,
@@ -213,13 +214,14 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         _seats_with(space.seats, details), context.revision,
     )  # fmt: skip
     lost = _lost_by_seat(tables, details)
+    shrunk = (details.seat_id,) if rooms.shrinks(tables, details) else ()
     tables.note_new_seats(space.id, [details.seat_id])
     tables.put_space(revised)
     # from now on bookings look at what administrators have set
     tables.spaces.put_rules(rules_of(tables, space.id))
     tables.put_seat_details(details)
     rebase_waiters(tables, context, space)
-    pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost)
+    pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost, shrunk=shrunk)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
     settle(tables, context, actor, touched, command.consent)
     offer_seats(tables, context, space.id, [(details, freed)])
@@ -307,10 +309,16 @@ def _cells_on(ranges: Ranges, day: int) -> int:
 
 
 def affected_by_seat(tables: Tables, details: SeatDetails, now_ms: int) -> list[Booking]:
-    """The bookings that another state of the seat touches, by their start."""
-    lost = _lost_by_seat(tables, details)
-    live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms) if lost else []
-    return _in_order([booking for booking in live if _meets(booking, lost)])
+    """The bookings that another state of the seat touches, by their start: it is lost then, or too small."""
+    lost, shrinks = _lost_by_seat(tables, details), rooms.shrinks(tables, details)
+    live = live_bookings_of_seat(tables, details.space_id, details.seat_id, now_ms) if lost or shrinks else []
+    return _in_order(
+        [
+            each
+            for each in live
+            if _meets(each, lost) or (shrinks and rooms.is_overfull(tables, each, details.capacity))
+        ]
+    )
 
 
 def _lost_by_seat(tables: Tables, details: SeatDetails) -> Ranges:

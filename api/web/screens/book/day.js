@@ -32,6 +32,7 @@ export class Day {
     this.date = answer.date;
     this.index = index;
     this.refusals = answer.refusals ?? [];
+    this.ofRooms = { refusals: answer.room_refusals ?? [], maxMinutes: answer.room_max_minutes ?? Infinity };
     this.noPass = new Set(answer.no_pass_seats); // desks that the reader cannot pay for
     this.maxMinutes = answer.max_minutes ?? Infinity; // of one booking, by the reader's limits
     const times = answer.slots.map((slot) => slot.starts_at.slice(0, 16));
@@ -81,19 +82,19 @@ export class Day {
 
   /** Why the user may not book these slots on any desk, or in `row`: {code, limit, …} as in a problem, {maxMinutes}, or null. */
   refusal(first, last, row = -1) {
-    if (this.rows[row]?.seat.capacity) return null; // rooms have other limits
+    const { refusals, maxMinutes } = this.rows[row]?.seat.capacity ? this.ofRooms : this;
     if (this.moving) {
       const [from, to] = this.columns(this.moving) ?? [0, -1];
       const gains = (at) => at >= first && at <= last && (at < from || at > to);
-      return this.refusals.find((each, at) => gains(at) && TIME_LIMITS.includes(each?.code)) ?? null;
+      return refusals.find((each, at) => gains(at) && TIME_LIMITS.includes(each?.code)) ?? null;
     }
     for (let column = first; column <= last; column += 1) {
-      const found = this.refusals[column];
+      const found = refusals[column];
       if (found && (column === first || PER_SLOT.includes(found.code))) return found;
     }
     if (this.noPass.has(this.rows[row]?.seat.id)) return { code: "no-pass" };
-    const isTooLong = (last - first + 1) * this.space.slot_minutes > this.maxMinutes;
-    return isTooLong ? { maxMinutes: this.maxMinutes } : null;
+    const isTooLong = (last - first + 1) * this.space.slot_minutes > maxMinutes;
+    return isTooLong ? { maxMinutes } : null;
   }
 
   /** The slots that are left between two wall clocks of this date: {first, last}, or null. */
@@ -241,10 +242,12 @@ export class Day {
     const limited = this.slots.map(
       (_, at) =>
         this.refusals[at]?.code !== other.refusals[at]?.code ||
+        this.ofRooms.refusals[at]?.code !== other.ofRooms.refusals[at]?.code ||
         this.noPass.size !== other.noPass.size ||
         (at === this.ahead && this.maxMinutes !== other.maxMinutes),
     );
     this.refusals = other.refusals;
+    this.ofRooms = other.ofRooms;
     this.noPass = other.noPass;
     this.maxMinutes = other.maxMinutes;
     const changed = [];

@@ -78,7 +78,7 @@ export class DayFeed {
       ]);
       this.failed = false;
       if (running) day.openRunningSlot(running, own.bookings);
-      if (day.refusals.some(Boolean) || day.noPass.size) await memberParts(); // with the texts of refusals
+      if (day.refusals.some(Boolean) || day.ofRooms.refusals.length || day.noPass.size) await memberParts(); // with the texts of refusals
       if (!screen.day) await stage.prepare(day);
     } catch (problem) {
       this.failed = true;

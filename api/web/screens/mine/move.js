@@ -124,10 +124,10 @@ function seatsAt(form, at) {
   if (at + slots > page.slots.length) return [];
   const [from, to] = [Date.parse(booking.starts_at), Date.parse(booking.ends_at)];
   const isRoom = Boolean(roomOf(booking));
-  const isOwn = booking.user_id === user()?.id && !isRoom; // the refusals are the reader's, for desks
+  const isOwn = booking.user_id === user()?.id; // the refusals are the reader's
   const isRefused = (slot, step) =>
     (Date.parse(slot.starts_at) < from || Date.parse(slot.starts_at) >= to) &&
-    TIME_LIMITS.includes(page.refusals?.[at + step]?.code);
+    TIME_LIMITS.includes((isRoom ? page.room_refusals : page.refusals)?.[at + step]?.code);
   if (isOwn && page.slots.slice(at, at + slots).some(isRefused)) return [];
   const rooms = new Map(space.seats.filter((seat) => seat.capacity).map((seat) => [seat.id, seat]));
   const alike = page.seats.filter(({ id }) =>

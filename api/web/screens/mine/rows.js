@@ -29,7 +29,11 @@ export function bookingRow(view, booking) {
       el("strong", { text: booking.seat_label }),
       el("span", { text: spaceOf(booking.space_id)?.name || booking.space_name || booking.space_id }),
       notes(view, booking),
-      booking.seat_unavailable && el("span", { class: "problem", text: say("mine.noSeat") }),
+      booking.seat_unavailable &&
+        el("span", {
+          class: "problem",
+          text: say(booking.attendees?.length ? "rooms.unavailable" : "mine.noSeat"),
+        }),
     ),
     status(view, booking),
     actions(view, booking),

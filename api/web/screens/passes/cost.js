@@ -12,7 +12,6 @@ const requiresPasses = (space) =>
   [
     policyOf(space, user()),
     space.policy,
-    space.room_policy,
     ...space.zone_rules,
     ...space.group_policies.map((each) => each.policy),
   ].some((each) => each?.passes_required);
