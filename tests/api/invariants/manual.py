@@ -53,7 +53,7 @@ def refusals(model, wish):
         wish = replace(wish, old=replace(old, place=approved))  # withdrawing a change adds nothing
     found.update(_seat(model, wish), _begun(model, old, wish), _hours(model, wish))
     if wish.actor != ADMIN:
-        for check in (_zone, _length, _lead_time, _counts, _other_bookings, _quotas):
+        for check in (_zone, _room_gap, _length, _lead_time, _counts, _other_bookings, _quotas):
             found.update(check(model, wish))
     return found
 
@@ -61,6 +61,8 @@ def refusals(model, wish):
 def _seat(model, wish):
     place, space = wish.place, model.spaces[wish.place.space]
     own = [each.time for each in (model.held(wish.old) if wish.old else []) if each.seat == place.seat]
+    if wish.old and model.is_room(place) != model.is_room(wish.old.place):
+        yield "other-kind"
     if place.seat in space.retired_seats and not wish.gives_back:
         yield "unknown-seat"
     if place.seat in space.outages and place.time.difference(*own) & space.outages[place.seat].time:
@@ -96,7 +98,9 @@ def _hours(model, wish):
 def cutoff(model, actor, booking, instead=None):
     """Whether it is too late to give up a booking, or the part of it that `instead` does not cover. A request binds nobody."""
     binding = model.approved_place(booking)
-    minutes = model.policy(booking.owner, booking.place.space).get("cancel_cutoff_minutes")
+    minutes = model.policy(booking.owner, booking.place.space, booking.place.seat).get(
+        "cancel_cutoff_minutes"
+    )
     if not binding or not minutes or is_staff(actor) or (instead and instead.covers(binding)):
         return
     if model.now > binding.start - minutes:
@@ -112,6 +116,16 @@ def _zone(model, wish):
         return
     if wish.added or space.zone_of_seat[wish.old.place.seat] != space.zone_of_seat[place.seat]:
         yield "reserved"
+
+
+def _room_gap(model, wish):
+    place, gap = wish.place, model.spaces[wish.place.space].room_gap * model.is_room(wish.place)
+    own = model.held(model.bookings[wish.old.id]) if wish.old else []
+    gained = place.time.difference(*(each.time for each in own if each.seat == place.seat))
+    for other in _others(model, wish) if gap else ():
+        for held in model.held(other):
+            if held.seat == place.seat and gained & set(range(held.start - gap, held.end + gap, 5)):
+                yield "room-gap"
 
 
 def _length(model, wish):
@@ -200,7 +214,7 @@ def approval_minutes(model, wish):
 
 
 def _policy(model, wish):
-    return model.policy(wish.owner, wish.place.space)
+    return model.policy(wish.owner, wish.place.space, wish.place.seat)
 
 
 def _others(model, wish):
@@ -208,8 +222,9 @@ def _others(model, wish):
 
 
 def _own(model, wish):
-    """The owner's other bookings. Guests are all different people."""
-    return [each for each in _others(model, wish) if each.owner == wish.owner != GUEST]
+    """The owner's other bookings of the same kind. Guests are all different people."""
+    alike = (each for each in _others(model, wish) if model.is_room(each.place) == model.is_room(wish.place))
+    return [each for each in alike if each.owner == wish.owner != GUEST]
 
 
 def _had(model, booking):

@@ -69,6 +69,9 @@ class Space:
     special_days: dict[date, tuple[int, int] | None] = field(default_factory=dict)
     outages: dict[str, Place] = field(default_factory=dict)
     retired_seats: set[str] = field(default_factory=set)
+    rooms: frozenset[str] = frozenset()
+    room_policy: dict = field(default_factory=dict)
+    room_gap: int = 0
 
     def local(self, minute):
         return datetime.fromtimestamp(minute * 60, ZoneInfo(self.timezone))
@@ -109,9 +112,14 @@ class Model:
     used: dict[str, int] = field(default_factory=dict)  # minutes, of bookings cancelled after their start
     visits: dict[str, Place] = field(default_factory=dict)  # of those, the ones that ran over 15 minutes
 
-    def policy(self, owner, space_id):
-        """Exactly one applies: the user's own, the group's, or the space's."""
+    def is_room(self, place):
+        return place.seat in self.spaces[place.space].rooms
+
+    def policy(self, owner, space_id, seat=""):
+        """Exactly one applies: that of rooms, the user's own, the group's, or the space's."""
         space = self.spaces[space_id]
+        if seat in space.rooms:
+            return space.room_policy
         if (owner, space_id) in self.own_policies:
             return self.own_policies[owner, space_id]
         return space.group_policy if owner in self.group and space.group_policy is not None else space.policy

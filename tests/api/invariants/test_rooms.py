@@ -7,10 +7,14 @@ from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from deskraft.statemachine.booking.rooms import limits
-from scripts.tools.seeds import FIXED_SEED
+from deskraft.statemachine.booking.waitlist import rules as waitlist
+from scripts.tools.seeds import FIXED_SEED, seed_of_run
 from scripts.tools.simulator.workloads.alone import Alone
-from tests.api.invariants.features.rooms import Rooms
+from tests.api.invariants import runs
+from tests.api.invariants.features.rooms import AmongDesks, Rooms
 
+SITUATIONS = ("room: move", "room: series", "room: promotion", "other-kind")
+RARE_SITUATIONS = ("room: approve", "room: checkin", "room: released", "room: basket", "room-gap")
 OPTIONS = settings(
     max_examples=3, stateful_step_count=60, phases=[Phase.generate], suppress_health_check=list(HealthCheck)
 )
@@ -47,5 +51,25 @@ def test_a_forgotten_gap_is_found(monkeypatch):
     monkeypatch.setattr(limits, "gap_breach", lambda *_: None)
     with pytest.raises(AssertionError, match="room-gap"):
         search()
-    runs = map(simulate, range(1, 6))
-    assert any("closer than its gap" in str(each.product.complaints(each.state)) for each in runs)
+    worlds = map(simulate, range(1, 6))
+    assert any("closer than its gap" in str(each.product.complaints(each.state)) for each in worlds)
+
+
+def test_rooms_meet_all_other_features():
+    reached = runs.search(FIXED_SEED, batches=1, features=(AmongDesks,))
+    assert not [each for each in SITUATIONS if not reached[each]]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(3600)
+def test_rooms_meet_all_other_features_in_many_sequences():
+    reached = runs.search(seed_of_run(), batches=40, shrink=True, features=(AmongDesks,))
+    assert not [each for each in (*SITUATIONS, *RARE_SITUATIONS) if reached[each] < 3]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(600)
+def test_a_waitlist_that_overlooks_the_gap_is_found(monkeypatch):
+    monkeypatch.setattr(waitlist, "gap_cells", lambda *_: 0)
+    with pytest.raises(AssertionError, match="seat-stays-free"):
+        runs.search(FIXED_SEED, batches=10, features=(AmongDesks,))

@@ -94,7 +94,12 @@ class Assignments(Machine):
         approved = wish.old and self.model.approved.get(wish.old.id)
         withdraws = approved and approved.seat == place.seat and approved.covers(place)
         for desk in self.fixed.values():
-            if desk.holder == wish.owner and wish.actor != ADMIN and not withdraws:
+            if (
+                desk.holder == wish.owner
+                and wish.actor != ADMIN
+                and not withdraws
+                and not self.model.is_room(place)
+            ):
                 found |= (second := self._second_seat(desk, place.space, wish.added))
                 self.reach("second seat refused", second)
         kept = self.model.held(self.model.bookings[wish.old.id]) if wish.old else []
@@ -128,7 +133,10 @@ class Assignments(Machine):
         dates = [first + timedelta(each) for each in range(8) if desk.has(first + timedelta(each))]
         clashes = any(each.seat == seat and any(map(each.has, dates)) for each in self._current().values())
         retired = seat[1] in self.model.spaces[seat[0]].retired_seats
-        self.require(answer.ok != (clashes or retired), Invariant.MANUAL, f"assign-{answer.code}", desk)
+        is_room = seat[1] in self.model.spaces[seat[0]].rooms
+        self.require(
+            answer.ok != (clashes or retired or is_room), Invariant.MANUAL, f"assign-{answer.code}", desk
+        )
         if answer.ok:
             in_the_way = {
                 each.id

@@ -62,13 +62,12 @@ class Offers(Machine):
         view = self.call(owner, "GET", f"spaces/{space}/availability?date={day}").body
         running, offers = view.get("running") or {}, []
         for number, slot in enumerate(view["slots"]):
-            here, refusal = (
-                number == running.get("slot"),
-                view["refusals"][number] if "refusals" in view else None,
-            )
+            here = number == running.get("slot")
             start, end = minute_of(slot["starts_at"]), minute_of(slot["ends_at"])
             for seat in view["seats"]:
                 wish = Wish(owner, owner, Place(space, seat["id"], start, end), here=here)
+                refusals = view.get("room_refusals" if self.model.is_room(wish.place) else "refusals")
+                refusal = refusals and refusals[number]
                 is_free = seat["id"] in running["free"] if here else seat["slots"][number] == "free"
                 if is_free and not refusal and seat["id"] not in view.get("no_pass_seats", ()):
                     offers.append(wish)

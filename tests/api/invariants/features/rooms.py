@@ -1,4 +1,4 @@
-"""Rooms beside a desk. A small model of its own predicts each answer, and whose bookings list which meeting."""
+"""Rooms among all other features; and a small model of meetings, which predicts whose bookings list which."""
 
 from __future__ import annotations
 
@@ -8,11 +8,14 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from scripts.tools.model.rooms import violations
-from tests.api.invariants.machine import Invariant, Machine, members, pick_from, picks
-from tests.api.invariants.model import MEMBERS
+from tests.api.invariants.features.settings import NO_LIMITS, personal_policies, policies
+from tests.api.invariants.machine import Invariant, Machine, members, pick_from, picks, spaces, times
+from tests.api.invariants.manual import Wish
+from tests.api.invariants.model import GUEST, MEMBERS, STAFF
 
 CAPACITIES = {"A1": 0, "A2": 2, "R1": 3}  # 0: a desk
 ROOM_HOURS_A_DAY = 2
+ROOMS = frozenset(("R1", "T1"))  # of `AmongDesks`
 seats = st.sampled_from(("R1", "A2", "R1", "A1"))
 hours = st.integers(9, 15)
 lists = st.sets(st.sampled_from((*MEMBERS, "Guest")), max_size=3)
@@ -27,8 +30,45 @@ class Meeting:
     declined: frozenset = frozenset()
 
 
+class AmongDesks(Machine):
+    """Two seats of the office are rooms, so that all other features meet them: one with approval, one for a group."""
+
+    def prepare(self):
+        super().prepare()
+        for seat in ROOMS:
+            self.change_space("office", f"/seats/{seat}", {"kind": "room", "capacity": 4}, rooms=ROOMS)
+        self.set_room_rules({"daily_minutes": 240}, 15)
+
+    @rule(space=spaces, policy=policies)
+    def set_policy(self, space, policy):
+        """Rooms get the limits too, so that the steps which aim at a limit reach theirs."""
+        super().set_policy(space, policy)
+        if space == "office" and "approval_minutes" in policy:
+            self.set_room_rules(policy, self.model.spaces[space].room_gap)
+
+    @rule(policy=personal_policies, gap=st.sampled_from((15, 0, 90)))
+    def set_room_rules(self, policy, gap):
+        policy = {name: value for name, value in policy.items() if name != "one_seat_everywhere"}
+        body = {"room_policy": NO_LIMITS | policy, "room_gap_minutes": gap}
+        self.change_space("office", "", body, room_policy=policy, room_gap=gap)
+
+    @rule(owner=members, seat=st.sampled_from(sorted(ROOMS)), time=times, shift=st.sampled_from((1, 0, -1)))
+    def wait_at_or_beside_a_meeting(self, owner, seat, time, shift):
+        place = self.place_at(("office", seat), time)
+        name, minutes = self.book(Wish(STAFF, GUEST, place)), shift * (place.end - place.start)
+        self.wait(owner, owner, replace(place, start=place.start + minutes, end=place.end + minutes))
+        if name is not None:
+            self.cancel(STAFF, name)
+
+    def check_change(self, change):
+        super().check_change(change)
+        if self.model.is_room(change.new.place):
+            how = change.cause.action or ("promotion" if change.old is None else change.new.status)
+            self.reach(f"room: {how}")
+
+
 class Rooms(Machine):
-    """It runs without the other features, whose model knows only desks."""
+    """Attendees and capacity. It runs without the other features."""
 
     def prepare(self):
         super().prepare()

@@ -30,13 +30,14 @@ MAX_DECLINES = 3
 class Wait:
     owner: str
     place: Place
+    rooms: frozenset[str]  # of its space: any seat is none of them
     request_id: str = ""  # the request that it led to, until that is decided
     declined: list[str] = field(default_factory=list)  # seats that staff did not grant
 
     def takes(self, place):
         return (
             place.space == self.place.space
-            and self.place.seat in ("", place.seat)
+            and (self.place.seat == place.seat or not (self.place.seat or place.seat in self.rooms))
             and place.covers(self.place)
         )
 
@@ -47,14 +48,19 @@ class Waitlist(Machine):
         self.waits = {}
 
     def wait(self, actor, owner, place):
+        rooms = self.model.spaces[place.space].rooms
         answer = self.call(actor, "POST", "waitlist", self.body_of(place) | self.for_whom(actor, owner))
         if answer.ok:
-            self.waits.setdefault(answer.body["id"], Wait(owner, place))
+            self.waits.setdefault(answer.body["id"], Wait(owner, place, rooms))
         elif not (
-            self.has_fixed_desk(owner, place) or any(map(Wait(owner, place).takes, self._held_by(owner)))
+            self.has_fixed_desk(owner, place)
+            or any(map(Wait(owner, place, rooms).takes, self._held_by(owner)))
         ):
             self.require(
-                not self._seats_for(Wait(owner, place)), Invariant.WAITLIST, f"join-{answer.code}", place
+                not self._seats_for(Wait(owner, place, rooms)),
+                Invariant.WAITLIST,
+                f"join-{answer.code}",
+                place,
             )
         self.conclude(answer, Cause("wait", actor), ())
 
@@ -70,7 +76,12 @@ class Waitlist(Machine):
         ]
 
     def _seats_for(self, wait):
-        seats = [wait.place.seat] if wait.place.seat else self.model.spaces[wait.place.space].zone_of_seat
+        space = self.model.spaces[wait.place.space]
+        seats = (
+            [wait.place.seat]
+            if wait.place.seat
+            else [each for each in space.zone_of_seat if each not in space.rooms]
+        )
         wishes = [Wish(wait.owner, wait.owner, replace(wait.place, seat=each)) for each in seats]
         return [
             each.place.seat for each in wishes if not (self.refusals(each) or self._was_declined(wait, each))
