@@ -29,17 +29,11 @@ MAX_LINES_A_TURN = 100_000
 
 # The total work of these is a product: of waiters or a request's items, and their members' bookings. The benchmark measures them.
 NOT_LINEAR = {
-    "AdjustPasses for a large group whose members wait",
     "AnswerSeries",
-    "AssignSeat",
     "BookSeries in a batch",
     "CancelSeries",
-    "ChangeGroup",
-    "DeleteAccount with fixed desks",
     "ProviderLogIn",
     "ReviseSpace shortens the hours",
-    "timer deferred waiters",
-    "timer postponed waiters",
 }
 
 

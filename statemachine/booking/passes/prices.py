@@ -41,16 +41,16 @@ class Tariff:
 
     def __init__(self, tables: Tables, user_id: str, space_id: str) -> None:
         self._tables, self._space_id = tables, space_id
-        self._everywhere = False
+        self.everywhere = False
         self._zones: set[str] = set()
         if is_required_somewhere(tables, user_id, space_id):
             policy, rules = policies.policy_for(tables, user_id, space_id), tables.spaces.rules.get(space_id)
-            self._everywhere = policy is not None and policy.passes_required
+            self.everywhere = policy is not None and policy.passes_required
             self._zones = {each.zone for each in (rules.zones if rules else ()) if each.passes_required}
 
     def unit_of(self, seat_id: str) -> Unit | None:
         """The unit in which a seat is paid; None: it is free of charge."""
-        if not (self._everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
+        if not (self.everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
             return None
         return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else "day"
 

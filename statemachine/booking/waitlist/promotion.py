@@ -84,11 +84,17 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
         verdict = verdict or _verdict(tables, context, waiter, seat_id)
         if not verdict.valid:
             return False
+        if verdict.breach is not None and tables.version >= BOUNDED_VERSION:
+            # It holds at every seat, so zones matter only once it is over, and then the entry is tried again.
+            _postpone(tables, waiter, verdict.breach.until_ms)
+            return False
         breach = decision.seat_breach(tables, context, verdict.closed_zones, want, seat_id)
         if breach is not None:
             _postpone(tables, waiter, breach[1].until_ms)
         elif verdict.breach is None:
             if payer is not None and payer.breach(seat_id) is not None:
+                if payer.tariff.everywhere:
+                    return False  # every other seat would end here too
                 continue
             _book(tables, context, waiter, with_seat(want, seat_id))
             return True
