@@ -271,10 +271,11 @@ def _seated_elsewhere(change: Change) -> Breach | None:
     if not (change.policy.one_seat_at_a_time or exclusive):
         return None
     places = change.other_places(change.start, change.end)
-    if not places:
+    is_holder = not change.room and change.user_id in change.tables.assignments.by_user
+    if not (places or is_holder):
         return None
     ends = [(space_id, end) for _, space_id, start, end in places if change.gains_in(start, end)]
-    if not change.room and change.user_id in change.tables.assignments.by_user:
+    if is_holder:
         ends += change.fixed_desks()
     if change.policy.one_seat_at_a_time and (same := [end for space_id, end in ends if space_id == here]):
         return "seated-elsewhere", Limit(1, next_cell=max(same))
