@@ -12,6 +12,7 @@ from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.tokens.model import MakeToken
 from deskraft.statemachine.accounts.users.model import EndSessions, SetBlocked, SetStaff
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, World
@@ -57,6 +58,15 @@ def test_an_unused_account_is_warned_and_then_erased(world: World) -> None:
     after(world, 1)
     assert logins(world) == {"admin", "bob"}
     assert [each.what for each in world.state.security.of("ann")] == ["account-lapsed"]
+
+
+def test_an_account_is_kept_until_its_passes_have_expired(world: World) -> None:
+    assert world.do(RaiseVersion(3)).ok
+    grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1, 1, world.now_ms + 100 * DAY_MS))
+    world.do(OpenSession("granting", "root", "hash-root", "", 1))
+    assert world.do(AdjustPasses((grant,)), scope="root", session="granting").ok
+    assert "ann" not in after(world, 99) + after(world, 2)
+    assert "ann" in after(world, 20)
 
 
 def test_nobody_is_erased_unwarned_and_a_log_in_keeps_the_account(world: World) -> None:

@@ -95,6 +95,7 @@ def _is_kept(tables: Tables, user: User) -> bool:
         or user.id in accounts.services
         or tables.bookings.upcoming_of(user.id, tables.now_ms)
         or assignments.has_current(tables, user.id)
+        or tables.passes.has_balance(tables.now_ms, user.id)
         or _was_booked_for(tables, user.id)
     )
 

@@ -60,7 +60,7 @@ def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("unknown-group")
     if any(command.group_id in named_groups(rules) for rules in tables.spaces.rules.values()):
         return context.refuse("group-in-use")
-    if tables.passes.has_balance(command.group_id, context.now_ms):
+    if tables.passes.has_balance(context.now_ms, group_id=command.group_id):
         return context.refuse("group-has-passes")
     context.work += tables.passes.forget(group_id=command.group_id)
     for user_id in tuple(tables.accounts.members.get(command.group_id, ())):

@@ -50,9 +50,9 @@ class PassStore:
         ids = (holder_id, "") if kind == "user" else ("", holder_id)
         return self.accounts[AccountKey(*ids, "day" if unit == "day" else "room_hour")]
 
-    def has_balance(self, group_id: str, now_ms: int) -> bool:
-        """Whether a group has passes that can still be spent."""
-        accounts = filter(None, (self.accounts.get(AccountKey("", group_id, unit)) for unit in UNITS))
+    def has_balance(self, now_ms: int, user_id: str = "", group_id: str = "") -> bool:
+        """Whether a user or a group has passes that can still be spent."""
+        accounts = filter(None, (self.accounts.get(AccountKey(user_id, group_id, unit)) for unit in UNITS))
         return any(lot.expires_ms > now_ms for account in accounts for lot in account.lots)
 
     def put_payment(self, payment: Payment) -> None:
