@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from deskraft.statemachine.booking.bookings import placement
 from scripts.tools.simulator.workloads.alone import Alone
 from scripts.tools.simulator.world import Settings, World
 
@@ -129,3 +130,25 @@ def test_passes_add_up_while_they_are_granted_spent_and_expire() -> None:
     assert alone.product.complaints(alone.state) == []
     kinds = {line.kind for line in alone.state.passes.ledger.values()}
     assert kinds == {"granted", "corrected", "spent", "refunded", "expired"}
+
+
+def test_room_hours_add_up_and_an_unpaid_room_is_found(monkeypatch) -> None:
+    def run() -> Alone:
+        alone = Alone(1, passes=True, meetings=True)
+        alone.run(20.0)
+        assert alone.parted == ""
+        return alone
+
+    alone = run()
+    assert alone.product.complaints(alone.state) == []
+    kinds = {line.kind for line in alone.state.passes.ledger.values() if line.key.unit == "room_hour"}
+    assert kinds >= {"granted", "spent", "refunded"}
+    charge = placement.charge_new
+
+    def desks_only(tables, context, booking, want) -> None:
+        if not tables.spaces.is_room(want.space_id, want.seat_id):
+            charge(tables, context, booking, want)
+
+    monkeypatch.setattr(placement, "charge_new", desks_only)
+    alone = run()
+    assert "without a pass" in str(alone.product.complaints(alone.state))

@@ -1,4 +1,4 @@
-"""Passes in the annex: administrators require, grant and correct them, while everybody goes on booking."""
+"""Passes in the annex and the rooms: administrators require, grant and correct them, while everybody goes on booking."""
 
 from __future__ import annotations
 
@@ -12,43 +12,50 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.booking.bookings.model import SeatBooked
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, Unit
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, ReviseSpace, SpaceRevised
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from scripts.tools.model.passes import violations
+from scripts.tools.simulator.workloads import rooms
 from scripts.tools.simulator.workloads.people import ANNEX, Chosen, windows_under
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.product import Act
 
 TEAM = "team"
+ROOM_MINUTES = 90  # of a grant, so that a booking is paid from several
 
 
 def pass_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
-    """Some passes expire within seconds."""
-    rules, user_id, roll = rules_of(state, ANNEX), dice.choice(regulars), dice.random()
+    """Some passes expire within seconds. Where there are rooms, half of them are room hours."""
+    for_rooms = rooms.is_ready(state) and dice.random() < 0.5
+    space_id, size = (rooms.ROOMS, ROOM_MINUTES) if for_rooms else (ANNEX, 1)
+    unit: Unit = "room_hour" if for_rooms else "day"
+    rules, user_id, roll = rules_of(state, space_id), dice.choice(regulars), dice.random()
     if TEAM not in state.accounts.groups:
         return "group", PutGroup(TEAM, TEAM, new=True)
     if not rules.policy.passes_required:
         space, rules = (
-            state.spaces.by_id[ANNEX],
+            state.spaces.by_id[space_id],
             replace(rules, policy=replace(rules.policy, passes_required=True)),
         )
         terms = space.revision, space.name, space.timezone, space.slot_minutes, rules
         return "require-passes", ReviseSpace(
-            ANNEX, *terms, (), MAX_CELL, ChangeConsent("", "keep", name), windows_under(rules)
+            space_id, *terms, (), MAX_CELL, ChangeConsent("", "keep", name), windows_under(rules)
         )
     if roll < 0.15:
         change = ((), (user_id,)) if TEAM in state.accounts.groups_of(user_id) else ((user_id,), ())
         return "members", ChangeGroup(TEAM, *change)
-    key = dice.choice((AccountKey(user_id, "", "day"), AccountKey("", TEAM, "day")))
+    key = dice.choice((AccountKey(user_id, "", unit), AccountKey("", TEAM, unit)))
     if roll < 0.35:
         return "correct-passes", AdjustPasses(
-            (Adjustment("correct", key, Lot(dice.choice((-2, -1, 1))), name),)
+            (Adjustment("correct", key, Lot(size * dice.choice((-2, -1, 1))), name),)
         )
-    lot = Lot(1, dice.randint(1, 10**6), state.now_ms + dice.randint(1, 5_000)) if roll < 0.8 else Lot(1)
+    lot = (
+        Lot(size, dice.randint(1, 10**6), state.now_ms + dice.randint(1, 5_000)) if roll < 0.8 else Lot(size)
+    )
     return "grant-passes", AdjustPasses((Adjustment("grant", key, lot),))
 
 
@@ -57,23 +64,36 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
     yield from violations(state)
     acknowledged: Counter[AccountKey] = Counter()
     possible: Counter[AccountKey] = Counter()
-    payers = set(regulars)
+    pays_until = dict.fromkeys(regulars, state.index + 1)  # administrators do not pay
     for act in acts:
         command, outcome = act.operation.command, act.operation.outcome
-        if isinstance(command, SetRole):
-            payers.discard(command.user_id)
+        if isinstance(command, SetRole) and command.role == "admin" and (outcome is None or outcome.ok):
+            since = 0 if outcome is None else outcome.index
+            pays_until[command.user_id] = min(since, pays_until.get(command.user_id, 0))
         elif isinstance(command, AdjustPasses) and command.items[0].kind == "grant":
-            acknowledged[command.items[0].key] += outcome is not None and outcome.ok
-            possible[command.items[0].key] += 1 if outcome is None else outcome.ok
+            key, amount = command.items[0].key, command.items[0].lot.amount
+            acknowledged[key] += amount * (outcome is not None and outcome.ok)
+            possible[key] += amount * (outcome is None or outcome.ok)
     for key, account in state.passes.accounts.items():
         if not acknowledged[key] <= account.granted <= possible[key]:
             yield f"{key} was granted {acknowledged[key]} passes, and has got {account.granted}"
-    is_required = False
-    for _, _, event in state.feed.after((0, 0), len(state.feed)):
-        if isinstance(event, SpaceRevised) and event.space.id == ANNEX:
-            is_required = event.rules.policy.passes_required
-        elif is_required and isinstance(event, SeatBooked) and event.booking.space_id == ANNEX:
+    is_required: dict[str, bool] = {}
+    spent_on = {line.booking_id for line in state.passes.ledger.values() if line.kind == "spent"}
+    for index, _, event in state.feed.after((0, 0), len(state.feed)):
+        if isinstance(event, SpaceRevised):
+            is_required[event.space.id] = event.rules.policy.passes_required
+        elif isinstance(event, SeatBooked) and is_required.get(event.booking.space_id):
             booking = event.booking
-            is_unchanged = state.bookings.by_id.get(booking.id) == booking
-            if is_unchanged and booking.user_id in payers and booking.id not in state.passes.payments:
+            if booking.space_id == rooms.ROOMS:  # a room shares its passes with no other booking
+                is_unpaid = booking.id not in spent_on
+            else:
+                is_unpaid = (
+                    state.bookings.by_id.get(booking.id) == booking
+                    and booking.id not in state.passes.payments
+                )
+            if (
+                is_unpaid
+                and index < pays_until.get(booking.user_id, 0)
+                and state.accounts.users[booking.user_id].login_key
+            ):
                 yield f"{booking.id} was booked without a pass"

@@ -1,0 +1,128 @@
+"""Room hours: a small model of its own knows what each booking costs, and so the balance of each member."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+
+from scripts.tools.model.passes import violations
+from tests.api.invariants.machine import Invariant, Machine, pick_from, picks
+from tests.api.invariants.model import STAFF, instant
+
+HOUR, GRACE = 60, 15
+ROOMS = {"ann": "N1", "bob": "N2"}  # each has their own, and the space never closes
+owners = st.sampled_from(list(ROOMS))
+offsets, lengths = st.sampled_from((1, 1, 2, 4)), st.sampled_from((3, 2, 1))
+
+
+@dataclass(frozen=True)
+class Use:
+    owner: str
+    start: int
+    end: int  # of what is paid for
+    live: bool = True
+
+
+class RoomHours(Machine):
+    """It runs without the other features, whose model knows only desks."""
+
+    def prepare(self):
+        super().prepare()
+        self.uses, self.granted = {}, dict.fromkeys(ROOMS, 0)
+        for owner, seat in ROOMS.items():
+            self.configure("PATCH", f"spaces/night/seats/{seat}", {"kind": "room", "capacity": 2})
+            self.grant(owner, 3.5)
+        self.configure("PATCH", "spaces/night", {"policy": {"passes_required": True}})
+        self.configure("POST", "spaces/night/checkin", {"grace_minutes": GRACE})
+
+    def _left(self, owner):
+        return self.granted[owner] - sum(
+            each.end - each.start for each in self.uses.values() if each.owner == owner
+        )
+
+    def _current(self):
+        return [(name, each) for name, each in self.uses.items() if each.live and each.end > self.model.now]
+
+    def _check(self):
+        for owner in ROOMS:
+            (found,) = self.call(owner, "GET", "me/passes").body["balances"]
+            expected = self._left(owner) / HOUR
+            self.require(found["balance"] == expected, Invariant.PASSES, "hours-differ", (found, expected))
+        self.require(not (wrong := violations(self.cluster.state)), Invariant.PASSES, "unbalanced", wrong)
+
+    def _ask(self, wanted, name=""):
+        """Book, or move the booking of that name. The cost that is shown first must be right."""
+        before = self.uses.get(name)
+        more = wanted.end - wanted.start - (before.end - before.start if before else 0)
+        others = [each for other, each in self._current() if other != name and each.owner == wanted.owner]
+        reasons = {
+            "no-pass": more > self._left(wanted.owner),
+            "seat-taken": any(each.start < wanted.end and wanted.start < each.end for each in others),
+        }
+        seat, start, slots = ROOMS[wanted.owner], instant(wanted.start), (wanted.end - wanted.start) // HOUR
+        query = f"seat_id={seat}&starts_at={start.replace('+', '%2B')}&slots={slots}"
+        cost = self.call(
+            wanted.owner, "GET", f"spaces/night/cost?{query}" + (name and f"&booking_id={name}")
+        ).body
+        shown = cost["amount"] * HOUR, cost["affordable"]
+        self.require(shown == (more, not reasons["no-pass"]), Invariant.PASSES, "cost-differs", (cost, more))
+        body = {"seat_id": seat, "starts_at": start, "slots": slots} | ({} if name else {"space_id": "night"})
+        answer = self.call(wanted.owner, "POST", f"bookings/{name}/move" if name else "bookings", body)
+        is_right = reasons.get(answer.code) if any(reasons.values()) else answer.ok
+        self.require(is_right, Invariant.PASSES, f"room-{answer.code}", reasons)
+        self.reach(("moved" if name else "booked") if answer.ok else answer.code)
+        if answer.ok:
+            self.uses[answer.body["id"]] = wanted
+        self._check()
+
+    def _slot(self, offset):
+        return (self.model.now // HOUR + offset) * HOUR
+
+    @rule(owner=owners, hours=st.sampled_from((2, 0.5, 4)))
+    def grant(self, owner, hours):
+        body = {"user_id": self.cluster.ids[owner], "unit": "room_hour", "amount": hours}
+        assert self.call(STAFF, "POST", "admin/passes", body).ok
+        self.granted[owner] += hours * HOUR
+
+    @rule(owner=owners, offset=offsets, slots=lengths)
+    def book_room(self, owner, offset, slots):
+        self._ask(Use(owner, self._slot(offset), self._slot(offset + slots)))
+
+    @precondition(_current)
+    @rule(pick=picks, offset=offsets, slots=lengths)
+    def move_or_extend(self, pick, offset, slots):
+        name, use = pick_from(self._current(), pick)
+        if use.start > self.model.now:
+            self._ask(replace(use, start=self._slot(offset), end=self._slot(offset + slots)), name)
+        else:
+            self._ask(replace(use, end=self._slot(slots)), name)
+
+    @precondition(_current)
+    @rule(pick=picks, action=st.sampled_from(("cancel", "end")))
+    def give_back(self, pick, action):
+        """A booking that has begun pays through its running slot."""
+        name, use = pick_from(self._current(), pick)
+        has_begun = use.start < self.model.now
+        action = action if has_begun else "cancel"
+        assert self.call(use.owner, "POST", f"bookings/{name}/{action}").ok
+        self.uses[name] = replace(use, end=self._slot(1) if has_begun else use.start, live=action == "end")
+        self.reach("left early" if has_begun else "refunded", self.uses[name].end < use.end)
+        self._check()
+
+    @rule(comes=st.sampled_from((True, True, False)), then=st.sampled_from(("end", "", "cancel")))
+    def next_hour(self, comes, then):
+        """Whoever does not check in is released, and has paid in full."""
+        hour = self._slot(1)
+        self.cluster.set_clock(hour)
+        for name, use in self._current():
+            if use.start == hour:
+                assert not comes or self.call(use.owner, "POST", f"bookings/{name}/checkin").ok
+                self.uses[name] = replace(use, live=comes)
+                self.reach("no-show", not comes)
+        self.model.now = hour + GRACE
+        self.cluster.set_clock(self.model.now)
+        self._check()
+        if then and (running := [at for at, (_, use) in enumerate(self._current()) if use.start <= hour]):
+            self.give_back(running[0], then)
