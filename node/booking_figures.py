@@ -6,6 +6,9 @@ in: a no-show. What staff has not approved is not counted. Zones, groups and the
 and a guest for each booking. An anonymised booking (retention period, erased account, forgotten guest) keeps its count and hours but names
 nobody, so its row has `people_incomplete`.
 
+A fixed desk is no booking. Its holder counts as present, in `people` and `minutes`, for the opening hours of each day that is neither given
+away nor out of service; those days are `fixed_days`. They have no lead time.
+
 The work is done in slices between other tasks, a batch of `node.archive.columns` at a time.
 """
 
@@ -22,11 +25,17 @@ from itertools import compress
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
+from msgspec.structs import replace
+
 from deskraft.node.archive.columns import BATCH_ROWS, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
-from deskraft.statemachine.accounts.users.model import GUEST
+from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
+from deskraft.statemachine.archive.settling import cutoff_cell
+from deskraft.statemachine.booking.assignments.days import Period, day_at, reach_of
+from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.closing import day_start, open_cells, timetable_of
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
@@ -56,6 +65,7 @@ class Figures(NamedTuple):
     no_shows: int = 0
     median_lead_hours: int | None = None  # None without any booking
     people_incomplete: bool = False  # `people` is a lower bound
+    fixed_days: int = 0
 
 
 class _Part:
@@ -91,7 +101,7 @@ class _Sum:
     async def of(cls, part: _Part) -> _Sum:
         made = cls()
         made.cells, made.others = part.cells, part.others
-        for at in range(0, len(part.leads), BATCH_ROWS):
+        for at in range(0, len(part.people), BATCH_ROWS):
             made.leads.update(part.leads[at : at + BATCH_ROWS])
             made.people.update(part.people[at : at + BATCH_ROWS])
             await asyncio.sleep(0)
@@ -112,7 +122,10 @@ class _Sum:
         cancelled, no_shows = self.others["cancelled"], self.others["released"]
         anonymised = NO_PERSON in self.people
         people = len(self.people) - anonymised
-        return Figures(bookings, people, self.cells * CELL_MINUTES, cancelled, no_shows, median, anonymised)
+        minutes = self.cells * CELL_MINUTES
+        return Figures(
+            bookings, people, minutes, cancelled, no_shows, median, anonymised, self.others["fixed"]
+        )
 
 
 class _Parts:
@@ -152,6 +165,22 @@ class _Parts:
         else:
             for part, number in Counter(self._each(batch)).items():
                 part.others[batch.status] += number
+
+    def add_fixed_day(self, desk: Assignment, start_cell: int, cells: int) -> None:
+        """A holder's day, which begins at that cell."""
+        person = person_key(desk.user_id)
+        match self._by:
+            case "day":
+                part = self._of_start(self._zones[desk.space_id], start_cell)
+            case "group":
+                part = self._of_person(person)
+            case "seat" | "zone":
+                part = self._of_seat(desk.space_id)(desk.seat_id)
+            case _:
+                part = self.by_keys[(desk.space_id,) if self._by == "space" else ()]
+        part.cells += cells
+        part.people.append(person)
+        part.others["fixed"] += 1
 
     def _add_runs(self, batch: Batch) -> None:
         first, starts = 0, batch.starts
@@ -213,8 +242,28 @@ async def _all_batches(
             await asyncio.sleep(0)
 
 
+async def _add_fixed_desks(state: State, span: Span, parts: _Parts) -> None:
+    space, store = span.space, state.assignments
+    desks = [each for each in store.of_space(space.id) if reach_of(each) > span.start_cell]
+    if span.rooms or not desks:
+        return
+    offsets, rules = store.zones[space.id].offsets, state.spaces.rules[space.id]
+    timetable, months = timetable_of(space, rules, offsets), rules.keep_history_months
+    forgotten_before = cutoff_cell(state.now_ms, months) if months else 0
+    for day in range(day_at(offsets, span.start_cell), day_at(offsets, span.end_cell - 1) + 1):
+        start, end = day_start(offsets, day), day_start(offsets, day + 1)
+        if opened := open_cells(timetable, start, end):
+            period = Period(offsets, start, end)
+            for desk in desks:
+                bits = period.held_by(desk) & opened
+                if bits and (bits := bits & ~state.occupancy.out_cells(space.id, desk.seat_id, start, end)):
+                    shown = replace(desk, user_id=ERASED) if end < forgotten_before else desk
+                    parts.add_fixed_day(shown, start, bits.bit_count())
+            await asyncio.sleep(0)
+
+
 async def minutes_by_group(state: State, archive: ArchiveReader | None, span: Span) -> Counter[str]:
-    """The `minutes` of `figures_of` by group, without its medians and distinct people. "" is everybody who is in none."""
+    """The booked `minutes` of `figures_of` by group, without its medians and distinct people. "" is everybody who is in none."""
     groups = await _groups_by_person(state)
     cells_by_person = defaultdict[int, int](int)
     async for batch in _batches(state, archive, [span]):
@@ -237,6 +286,8 @@ async def figures_of(
     parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
     async for batch in _batches(state, archive, spans):
         parts.add(batch)
+    for span in spans:
+        await _add_fixed_desks(state, span, parts)
     total, rows, groups = _Sum(), {}, defaultdict[str, _Sum](_Sum)
     for keys, part in parts.by_keys.items():
         total.add(counted := await _Sum.of(part))

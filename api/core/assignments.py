@@ -13,7 +13,8 @@ from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import NO_END, Assignment
 from deskraft.statemachine.booking.assignments.rules import booked_days
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.assignments import AssignmentView, ReleasedView
@@ -73,20 +74,28 @@ def assignment_view(
 
 def presences(state: State, space: Space, on: date, seat_id: str) -> list[Presence]:
     """Who has a seat as their fixed desk during the opening hours of a date. Beyond the space's retention period they are anonymous."""
+    desks = list(
+        state.assignments.reaching(space.id, seat_id, (on.toordinal() - 1 - EPOCH_DAY) * CELLS_PER_DAY)
+    )
+    return presences_at(state, space, on, desks) if desks else []
+
+
+def presences_at(state: State, space: Space, on: date, desks: Iterable[Assignment]) -> list[Presence]:
+    """The same for some assignments of a space."""
     store = state.assignments
-    if not store.of_seat(space.id, seat_id):
-        return []
     rules = state.spaces.rules.get(space.id)
     start, slots = window_of(space, on, rules)
     end = start + slots * space.slot_cells
     months = 0 if rules is None else rules.keep_history_months
     is_forgotten = months and end < cutoff_cell(state.now_ms, months)
     period, found = store.period(space.id, start, end), []
-    for each in store.reaching(space.id, seat_id, start):
+    for each in desks:
         if bits := period.held_by(each):
             cells = start + (bits & -bits).bit_length() - 1, start + bits.bit_length()
             user_id, made_ms = ERASED if is_forgotten else each.user_id, each.since_cell * CELL_MS
             found.append(
-                Presence(each.id, space.id, seat_id, user_id, *cells, "confirmed", made_ms, 0, each.revision)
+                Presence(
+                    each.id, space.id, each.seat_id, user_id, *cells, "confirmed", made_ms, 0, each.revision
+                )
             )
     return found

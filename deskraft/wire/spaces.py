@@ -39,6 +39,10 @@ class SeatDayView(Struct, frozen=True):
             description="Indexes of a room's `taken` slots that only keep its bookings apart. Left out if none."
         ),
     ] = ()
+    fixed: Annotated[
+        bool,
+        Meta(description="It is a fixed desk that day, so a cancellation does not free it. Left out if not."),
+    ] = False
 
 
 class RunningSlotView(Struct, frozen=True):
@@ -425,6 +429,10 @@ class BookingFiguresView(Struct, frozen=True):
     people_incomplete: Annotated[
         bool, Meta(description="Some of the bookings are anonymised, so `people` is a lower bound.")
     ] = False
+    fixed_days: Annotated[
+        int,
+        Meta(description="Days of fixed desks. They count in `people` and `minutes`, and not in `bookings`."),
+    ] = 0
 
 
 class BookingReportView(Struct, frozen=True):

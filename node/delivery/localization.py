@@ -8,12 +8,12 @@ A time is always printed with its zone and its offset: the recipient may be in a
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import date, datetime
 from functools import lru_cache
 from typing import Literal
 from zoneinfo import ZoneInfo
 
-from babel.dates import format_date, get_timezone_location
+from babel.dates import format_date, get_day_names, get_timezone_location
 from babel.units import format_unit
 
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -77,7 +77,18 @@ def minutes_of(booking: Booking) -> int:
     return (booking.end_cell - booking.start_cell) * CELL_SECONDS // 60
 
 
-def _day(language: Language, at: datetime) -> str:
+def dates(language: Language, first: date, last: date) -> str:
+    """One date or a range of them, in full."""
+    return _day(language, first) if first == last else f"{_day(language, first)} – {_day(language, last)}"
+
+
+def weekdays(language: Language, bits: int) -> str:
+    """The names of weekdays; bit 0 is Monday."""
+    names = get_day_names("wide", "stand-alone", language)
+    return ", ".join(names[day] for day in sorted(names) if bits >> day & 1)
+
+
+def _day(language: Language, at: date) -> str:
     return format_date(at, f"EEEE, {_DATE[language]}", language)
 
 

@@ -6,10 +6,17 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from deskraft.node.config.delivery import Smtp
+from deskraft.node.delivery.transports import Delivery
+from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.statemachine.delivery.notifications.model import Notifications
 from scripts.tools.model.derived import differences
-from tests.api.conftest import Node, expect_problem
+from scripts.tools.servers.mail_server import mail_server
+from tests.api.conftest import SECRET, Node, expect_problem
 from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_calendars import events, opened
 from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.node.transports.test_mail import ALL, SINK
 
 ASSIGNMENTS = "/api/v1/spaces/hq/assignments"
 TUESDAY, WEDNESDAY = "2026-12-01", "2026-12-02"
@@ -313,3 +320,77 @@ async def test_a_booking_that_may_return_to_the_desk_is_in_the_way(office: Offic
     assert [each["id"] for each in problem["affected"]["bookings"]] == [made["id"]]
     await office.assign(affected_token=problem["affected"]["token"], if_affected="cancel")
     assert await office.states(token=office.alice) == {"mine"}
+
+
+@pytest.mark.parametrize(
+    ("language", "words"),
+    [
+        (
+            "en",
+            [
+                "Tuesday, Friday",
+                "Tuesday, 1 December 2026",
+                "Thursday, 31 December 2026",
+                "no longer assigned",
+            ],
+        ),
+        (
+            "ru",
+            [
+                "вторник, пятница",
+                "вторник, 1 декабря 2026",
+                "четверг, 31 декабря 2026",
+                "больше не закреплено",
+            ],
+        ),
+    ],
+)
+async def test_the_holder_gets_mail_of_what_others_do(
+    office: Office, language: Any, words: list[str]
+) -> None:
+    node, state = office.node, office.node.replica.state
+    settings = Notifications(office.body["user_id"], "alice@example.org", language, ALL, 0, True, 0, 0, "1.0")
+    state.notifications.put_settings(settings)
+    desk = await office.assign(weekdays=["fri", "tue"])
+    await good(await node.post(desk + "/release", {"first": TUESDAY}, office.alice))
+    await good(await node.post(desk + "/reclaim", {"first": TUESDAY}, office.clerk))
+    await good(await node.patch(desk, {"until": "2026-12-31"}, office.clerk))
+    assert (await node.delete(desk, office.clerk)).status == 204
+    async with mail_server() as server:
+        transport = MailTransport("demo", Smtp("127.0.0.1", server.port, "none", "desk@example.org"), SECRET)
+        for index, position, event in state.feed.after((0, 0), 1_000):
+            if transport.wants(SINK, (index, position), event, state):
+                await transport.deliver(Delivery(SINK, (index, position), event, {}, 1, state.now_ms, state))
+    for mail, expected in zip(server.received, words, strict=True):
+        assert expected in mail.body("plain")
+
+
+async def test_calendars_have_the_days_of_a_fixed_desk(office: Office) -> None:
+    node = office.node
+    own = await opened(node, office.alice)
+    of_space = (await good(await node.post("/api/v1/me/calendars", {"space_id": "hq"}, office.bob), 201))[
+        "path"
+    ]
+    desk = await office.assign(weekdays=["tue"], until="2026-12-14")
+    before = await events(node, own)
+    assert [each["DTSTART"].dt.isoformat() for each in before.values()] == [
+        "2026-12-01T05:00:00+00:00", "2026-12-08T05:00:00+00:00",
+    ]  # fmt: skip
+    await good(await node.post(desk + "/release", {"first": TUESDAY}, office.alice))
+    after = await events(node, own)
+    assert [after[uid]["STATUS"] for uid in before] == ["CANCELLED", "CONFIRMED"]
+    assert all(after[uid]["SEQUENCE"] > before[uid]["SEQUENCE"] for uid in before)
+    (taken,) = (await events(node, of_space)).values()
+    assert "alice" not in str(taken) and desk.rpartition("/")[2] not in str(taken)
+
+
+@pytest.mark.parametrize("by", ["day", "seat", "zone", "group", "space", "lead"])
+async def test_the_bookings_report_counts_the_holder_as_present(office: Office, by: str) -> None:
+    desk = await office.assign(weekdays=["tue", "wed", "thu"])
+    await good(await office.node.post(desk + "/release", {"first": TUESDAY}, office.alice))
+    await booked(office.node, office.bob)
+    path = f"/api/v1/admin/reports/bookings?space_id=hq&from={TUESDAY}&to=2026-12-07&by={by}"
+    report = await office.read(path, await office.node.admin())
+    total = [report["total"][name] for name in ("bookings", "fixed_days", "people", "minutes")]
+    assert total == [1, 2, 2, await office.minutes()]
+    assert sum(row["fixed_days"] for row in report["rows"]) == (0 if by == "lead" else 2)

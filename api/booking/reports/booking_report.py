@@ -77,7 +77,12 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
         rows = [replace(row, people_incomplete=True) for row in rows]
     view = BookingReportView(space_id, first.isoformat(), last.isoformat(), by, _row("", "", total), rows)
     if wants_table(context):
-        columns = BookingFiguresView.__struct_fields__
+        # Without fixed desks, a program that reads these files finds the columns that it knows.
+        columns = tuple(
+            name
+            for name in BookingFiguresView.__struct_fields__
+            if name != "fixed_days" or state.assignments.by_id
+        )
         cells = ([getattr(row, name) for name in columns] for row in rows)
         return await table_answer(context, f"bookings-{by}-{first}-{last}", columns, cells)
     return json_answer(view, context.index)
@@ -111,4 +116,5 @@ def _row(key: str, label: str, figures: Figures) -> BookingFiguresView:
         figures.no_shows,
         figures.median_lead_hours,
         figures.people_incomplete,
+        figures.fixed_days,
     )

@@ -6,7 +6,8 @@ A single booking is encoded by `node.delivery.icalendar`. Calendar clients also 
 - The same bookings give the same bytes: `DTSTAMP` is the time of the last change and not of the reading.
 
 Limits: MAX_EVENTS of the newest MAX_SCANNED bookings; past ones stay for PAST_DAYS. For a space or seat: the nearest MAX_EVENTS from
-yesterday to DAYS_AHEAD days ahead; cancelled bookings are omitted, so that the feed is not a history of people.
+yesterday to DAYS_AHEAD days ahead; cancelled bookings are omitted, so that the feed is not a history of people. Fixed desks add up to
+MAX_EVENTS of their days, from yesterday to DAYS_AHEAD days ahead.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.serializers import seats_shown, subject_of
+from deskraft.api.delivery.calendars.fixed_desks import days_of_desks
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.node.delivery.icalendar import content, event_lines, label_of, text
 from deskraft.node.replica import Replica
@@ -27,6 +29,7 @@ from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import is_staff
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import seat_name
 from deskraft.statemachine.state import State
 
@@ -57,6 +60,7 @@ async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms
     ]
     parts = [content(lines)]
     found = _of_place(state, feed, now_ms) if feed.space_id else await _shown(replica, feed.user_id, now_ms)
+    found += await _of_fixed_desks(state, feed, now_ms)
     async for booking in paced(found, EVENTS_A_TURN):
         if not feed.space_id:
             lines = _event(state, booking, cluster, subject_of(booking, state))
@@ -119,6 +123,21 @@ def _of_place(state: State, feed: CalendarFeed, now_ms: int) -> list[Booking]:
             break
         found += [state.bookings.by_id[each] for days in seats for each in days.get(day, ())]
     return found
+
+
+async def _of_fixed_desks(state: State, feed: CalendarFeed, now_ms: int) -> list[Booking]:
+    desks = (
+        state.assignments.of_space(feed.space_id)
+        if feed.space_id
+        else state.assignments.of_user(feed.user_id)
+    )
+    if feed.space_id and desks:
+        shown = {seat.id for seat in seats_shown(state, state.spaces.by_id[feed.space_id], feed.user_id)}
+        desks = [each for each in desks if each.seat_id in shown and feed.seat_id in ("", each.seat_id)]
+    today = EPOCH_DAY + now_ms // _DAY_MS
+    return await days_of_desks(
+        state, desks, today - 1, today + DAYS_AHEAD, MAX_EVENTS, released=not feed.space_id
+    )
 
 
 async def _shown(replica: Replica, user_id: str, now_ms: int) -> list[Booking]:

@@ -132,7 +132,8 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
 )
 async def read_feed(context: RequestContext, _: None) -> web.Response:
     """RFC 5545, in UTC. `UID` is stable and `SEQUENCE` grows with each change. A personal feed keeps cancelled bookings for 30 days
-    and past ones for 90. A space's feed covers yesterday and the next 92 days. Each has at most 1,000 events. A blocked user's
+    and past ones for 90. A space's feed covers yesterday and the next 92 days. Each has at most 1,000 events, and as many days of
+    fixed desks from yesterday on. A blocked user's
     feeds are 404.
     """
     secret = context.request.match_info["secret"]

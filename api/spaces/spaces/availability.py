@@ -109,15 +109,17 @@ class DayPage:
         seats = [
             _Seat(
                 seat.id,
-                msgspec.json.encode({"id": seat.id, "label": seat.label})[:-1] + b',"slots":',
+                msgspec.json.encode({"id": seat.id, "label": seat.label})[:-1]
+                + (b',"fixed":true,"slots":' if assigned else b',"slots":'),
                 state.occupancy.out_cells(space.id, seat.id, edges[0], edges[-1]),
                 "" if (details := state.spaces.details_of(space.id, seat.id)) is None else details.zone,
                 days,
-                state.assignments.held_cells(space.id, seat.id, edges[0], edges[-1]),
+                assigned,
                 gap_cells(state, space.id, seat.id),
             )
             for seat, (_, days) in zip(space.seats, self._listed, strict=True)
             if wanted.has(state, space.id, seat.id)
+            for assigned in [state.assignments.held_cells(space.id, seat.id, edges[0], edges[-1])]
         ]
         self._blocks = [seats[at : at + BLOCK_SEATS] for at in range(0, len(seats), BLOCK_SEATS)]
         self._places = {seat.id: place for place, seat in enumerate(seats)}

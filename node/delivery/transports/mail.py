@@ -25,6 +25,7 @@ from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecre
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery import account_letters, mail_content
 from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.assignment_letters import assignment_letter
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
@@ -41,6 +42,7 @@ from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.tokens.model import TokenMade
 from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.assignments.model import AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.moves.model import BookingMoved
@@ -176,6 +178,8 @@ class MailTransport:
             case AttendeeNotified() as event:
                 links = () if event.user_id else self._guest_links(event, settings.address)
                 return meeting_letter(event, delivery.state, settings.language, *links)
+            case AssignmentChanged() as event:
+                return assignment_letter(event, delivery.state, settings.language)
             case ResetAsked(user_id=user_id):
                 secret = self._resets.of(delivery.state.accounts.resets[user_id])
                 if secret is None:

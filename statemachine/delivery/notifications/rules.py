@@ -27,6 +27,7 @@ from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.tokens.model import TokenMade
 from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
+from deskraft.statemachine.booking.assignments.model import AssignmentChange, AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import BookingAffected, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.moves.model import BookingMoved
@@ -74,6 +75,13 @@ _KINDS: dict[type, MailKind] = {
     BookingReleased: "released",
     BookingAffected: "affected",
     WaiterPromoted: "promoted",
+}
+_DESK_CHANGES: dict[AssignmentChange, MailKind] = {
+    "created": "confirmed",
+    "shortened": "cancelled",
+    "ended": "cancelled",
+    "released": "moved",
+    "reclaimed": "moved",
 }
 _NOTICES: dict[Notice, MailKind] = {"invited": "confirmed", "updated": "moved", "cancelled": "cancelled"}
 
@@ -204,6 +212,8 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
         return Notifications("", invitation.address, invitation.language, (), 0, False, 0, 0, "")
     if isinstance(event, AttendeeNotified):
         return _attendee(tables, place, event)
+    if isinstance(event, AssignmentChanged):
+        return _holder(tables, place, event)
     if isinstance(event, AddressReplaced):
         return Notifications(event.user_id, event.address, event.language, (), 0, False, 0, 0, "")
     if isinstance(event, ResetAsked):
@@ -251,6 +261,13 @@ def _attendee(tables: Tables, place: EventPosition, event: AttendeeNotified) -> 
     ):
         return None
     return Notifications("", guest.email, meeting.language, (), 0, False, 0, 0, "")
+
+
+def _holder(tables: Tables, place: EventPosition, event: AssignmentChanged) -> Notifications | None:
+    """A holder hears of their fixed desk as of a booking, except of the days that they give away or take back themselves."""
+    user_id = event.assignment.user_id
+    settings = None if event.days and event.by_user_id == user_id else _settings(tables, place, user_id)
+    return settings if settings is not None and _DESK_CHANGES[event.what] in settings.kinds else None
 
 
 def _may_still_notify(

@@ -128,6 +128,11 @@ def _bookings(answer: BookingReport) -> list[RenderableType]:
     return [
         table,
         f"{answer.first_date} to {answer.last_date}. Ahead: half of them booked earlier than that.",
+        *(
+            [f"People and time include {days} days of fixed desks."]
+            if (days := answer.total.fixed_days)
+            else []
+        ),
         *([INCOMPLETE] if answer.total.people_incomplete else []),
     ]
 

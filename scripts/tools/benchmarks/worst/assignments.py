@@ -6,6 +6,7 @@ from itertools import accumulate
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
@@ -19,6 +20,7 @@ from deskraft.statemachine.booking.assignments.model import (
     ReclaimDays,
     ReleaseDays,
 )
+from deskraft.statemachine.booking.series.model import BookSeries
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
@@ -28,6 +30,7 @@ from scripts.tools.benchmarks.worst.office import (
     ADMIN,
     EMPTY_DAY,
     MEMBER,
+    ONE_SEAT,
     REGULAR,
     SPACE,
     Office,
@@ -112,6 +115,17 @@ def _import(office: Office) -> Command:
 def _join(office: Office) -> Command:
     assign_every_desk(office)
     return JoinWaitlist("new", office.want("new", None, cell(EMPTY_DAY)))
+
+
+@command(BookSeries, "by the holder of many fixed desks", by=REGULAR)
+def _book_beside(office: Office) -> Command:
+    """One seat at a time is allowed, and every desk is given away on those dates."""
+    office.state.accounts.put_own_limits(OwnLimits(REGULAR, (OwnPolicy(SPACE, ONE_SEAT),)))
+    first, count = FIRST + EMPTY_DAY, office.size.request(limits.MAX_SERIES_BOOKINGS)
+    for seat in range(min(office.size.seats, limits.MAX_ASSIGNMENTS_PER_USER)):
+        _store(office, _new(seat, REGULAR, first, released=((first, first + count),)))
+    items = tuple(office.want(f"beside{day}", 0, cell(EMPTY_DAY + day)) for day in range(count))
+    return BookSeries(series_id="beside", rule="FREQ=DAILY", items=items, whole=True)
 
 
 @command(DeleteAccount, "with fixed desks")
