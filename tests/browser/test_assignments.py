@@ -6,8 +6,10 @@ import pytest
 from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD, Node
+from tests.api.test_front_desk import id_of
+from tests.browser.booking import open_day
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import TUESDAY, set_clock
+from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
 from tests.browser.test_desk import at_the_desk
 
@@ -67,3 +69,29 @@ async def test_a_fixed_desk(node: Node, open_page: OpenPage, language: str, devi
     await holder_row.locator("[data-act=end]").click()
     await form.locator("button.danger").click()
     await expect(mine).to_have_count(0)
+
+
+async def test_the_holder_sees_their_days_in_the_week_and_after_a_kept_booking(
+    node: Node, open_page: OpenPage
+) -> None:
+    admin, bob, path = await node.admin(), await node.user("bob"), "/api/v1/spaces/hq/assignments"
+    kept = await booked(node, bob, "A1", MONDAY, 8, 14)
+    body = {
+        "seat_id": "A1",
+        "user_id": await id_of(node, await node.user()),
+        "from": MONDAY,
+        "weekdays": ["mon", "tue", "wed"],
+    }
+    token = (await (await node.post(path, body, admin)).json())["affected"]["token"]
+    desk = await called(node, admin, path, body | {"affected_token": token, "if_affected": "keep"})
+    page = await own_screen(node, open_page, f"mine/week?date={MONDAY}", language="en")
+    days = page.locator(".own-week li")
+    await expect(days).to_have_count(2)
+    await assert_accessible(page)
+    await called(node, admin, f"{path}/{desk['id']}/release", {"first": TUESDAY})
+    await expect(days).to_have_count(1)
+    await open_day(page, "hq", MONDAY)
+    mine = page.locator(".book-stage [data-state=mine]:visible")
+    await expect(mine).to_have_count(0)
+    await called(node, bob, f"/api/v1/bookings/{kept['id']}/cancel")
+    await expect(mine.first).to_be_visible()

@@ -9,9 +9,13 @@ from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
 from tests.browser.booking import bar, open_day, tile
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import MONDAY, TUESDAY, called, own_screen
+from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible
+from tests.browser.test_admin import show
+from tests.browser.test_admin_tending import page
 from tests.browser.test_desk_plans import desk, submit
+
+__all__ = ["page"]
 
 
 async def test_staff_grants_corrects_and_exports(node: Node, open_page: OpenPage) -> None:
@@ -53,3 +57,63 @@ async def test_a_member_sees_the_cost_and_then_the_ledger(node: Node, open_page:
     await expect(page.locator("[data-balance]")).to_contain_text("0 desk days")
     await expect(page.locator("[data-line]")).to_have_count(2)
     await assert_accessible(page)
+
+
+async def require_passes(node: Node, days: int) -> str:
+    """Alice has so many desk days; returns her token."""
+    admin, alice = await node.admin(), await node.user()
+    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
+    grant = {"user_id": await id_of(node, alice), "unit": "day", "amount": days}
+    await called(node, admin, "/api/v1/admin/passes", grant)
+    return alice
+
+
+async def test_the_front_desk_sees_what_a_member_pays(node: Node, open_page: OpenPage) -> None:
+    await require_passes(node, 2)
+    await node.user("bob")
+    page = await desk(node, open_page, language="en")
+    await page.get_by_role("button", name="New booking").click()
+    await page.locator("dialog [name=who]").fill("alice")
+    await expect(page.locator("[data-cost]")).to_have_text("Costs 1 desk day. Balance: 2 desk days.")
+    await page.locator("dialog [name=who]").fill("bob")
+    await expect(page.locator("[data-cost]")).to_contain_text("Not enough passes")
+    await submit(page)
+    await expect(page.locator("dialog[open]")).to_contain_text("have enough passes")
+
+
+async def test_a_move_offers_only_what_can_be_paid_for(node: Node, open_page: OpenPage) -> None:
+    alice = await require_passes(node, 1)
+    await booked(node, alice, "A1", MONDAY, 10)
+    second = await booked(node, alice, "A1", MONDAY, 15)
+    page = await own_screen(node, open_page, "mine", language="en")
+    times = page.locator("dialog [name=move-time]:enabled")
+    await page.locator("[data-act=move]").first.click()
+    await expect(times.first).to_be_attached()
+    await page.locator("dialog [type=date]").fill(TUESDAY)  # the other booking keeps the pass on Monday
+    await expect(page.locator("[data-unpayable]")).to_be_visible()
+    await expect(times).to_have_count(0)
+    await called(node, alice, f"/api/v1/bookings/{second['id']}/cancel")
+    await page.locator("dialog [type=date]").fill("2026-11-25")
+    await expect(times.first).to_be_attached()
+    await expect(page.locator("[data-cost]")).to_contain_text("Nothing more to pay")
+
+
+async def test_an_administrator_requires_passes_and_imports_balances(node: Node, page) -> None:
+    alice = await node.user()
+    await show(page, "space?id=hq&tab=rules")
+    await page.locator("[data-rule=passes_required]").get_by_role("switch").check()
+    await page.get_by_role("button", name="Save", exact=True).click()
+    await expect(page.locator("#toasts")).to_contain_text("Saved.")
+    assert (await good(await node.get("/api/v1/spaces/hq")))["policy"]["passes_required"]
+    await show(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("passes")
+    table = {"name": "a.csv", "mimeType": "text/csv", "buffer": b"login;amount\nalice;10\n"}
+    await form.locator("[name=file]").set_input_files(table)
+    await form.get_by_role("button", name="Check the file").click()
+    await expect(form.locator("tr[data-action=added]")).to_contain_text("alice")
+    await form.get_by_role("button", name="Import", exact=True).click()
+    await expect(form).to_contain_text("Imported.")
+    assert [
+        each["balance"] for each in (await good(await node.get("/api/v1/me/passes", alice)))["balances"]
+    ] == [10]

@@ -231,6 +231,9 @@ export default {
                   missed,
                 }),
               }),
+              report.total.fixed_days
+                ? el("p", { class: "quiet", text: t("fixedDays", { count: report.total.fixed_days }) })
+                : "",
               incomplete ? el("p", { class: "quiet", text: t("peopleIncomplete") }) : "",
               el(
                 "div",

@@ -52,10 +52,11 @@ export class Day {
         (turns(at) ? ` ${offsets[at]}` : ""),
     }));
     const known = new Map(space.seats.map((seat) => [seat.id, seat]));
-    this.rows = answer.seats.map(({ id, label, slots, gaps }) => ({
+    this.rows = answer.seats.map(({ id, label, slots, gaps, fixed }) => ({
       seat: known.get(id) || { id, label, zone: null, attributes: [], outages: [] },
       states: slots,
       gaps,
+      fixed,
     }));
     this.rowOf = new Map(this.rows.map(({ seat }, row) => [seat.id, row]));
   }
@@ -210,6 +211,7 @@ export class Day {
   put(place, state) {
     const row = this.rowOf.get(place.seat_id);
     if (this.space.room_gap_minutes && this.rows[row]?.seat.capacity) return null;
+    if (state === "free" && this.rows[row]?.fixed) return null;
     const columns = row === undefined ? null : this.columns(place);
     if (!columns) return [];
     const [begins, ends] = [Date.parse(place.starts_at), Date.parse(place.ends_at)];
@@ -253,6 +255,7 @@ export class Day {
     const changed = [];
     for (const [row, mine] of this.rows.entries()) {
       mine.gaps = other.rows[row].gaps;
+      mine.fixed = other.rows[row].fixed;
       for (const [column, state] of mine.states.entries()) {
         const now = other.rows[row].states[column];
         if (state === now && !limited[column]) continue;
@@ -297,6 +300,7 @@ export function withNight(day, next) {
     seats: day.seats.map((seat, row) => ({
       ...seat,
       slots: [...seat.slots, ...next.seats[row].slots.slice(0, early)],
+      fixed: seat.fixed || next.seats[row].fixed,
       gaps: [...(seat.gaps ?? []), ...(next.seats[row].gaps ?? []).map((at) => at + day.slots.length)],
     })),
   };

@@ -7,6 +7,7 @@ import { placeName } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { choice, field, form, Mistake } from "../admin/forms.js";
 import { durationText } from "../mine/labels.js";
+import { costLine } from "../passes/cost.js";
 import { done, nameOf, path, seatsFree } from "./actions.js";
 import { personPicker } from "./person_picker.js";
 
@@ -59,6 +60,12 @@ export async function bookFor(view, at = -1, seat = "") {
   };
   for (const each of [start, length]) each.addEventListener("change", fit);
   fit();
+  const cost = costLine(space.id);
+  const showCost = () => {
+    const [user_id, { starts_at }] = [who.memberId(), day.slots[Number(start.value)]];
+    cost?.ask({ seat_id: user_id && where.value, starts_at, slots: length.value, user_id });
+  };
+  for (const each of [who.node, start, length, where]) each.addEventListener("change", showCost);
   const made = await form({
     title: say("desk.book"),
     content: [
@@ -66,6 +73,7 @@ export async function bookFor(view, at = -1, seat = "") {
       el("div", { class: "desk-pair" }, field(say("mine.time"), start), field(say("mine.length"), length)),
       field(say("mine.seat"), where),
       field(say("desk.note"), note),
+      cost && el("div", {}, cost.node),
     ],
     send: say("book.confirm"),
     work: async () =>
@@ -96,6 +104,7 @@ async function reserve(person, place) {
     return { ...body, user: guest ? null : person };
   } catch (problem) {
     if (OF_THE_PERSON.includes(problem.code)) throw new Mistake(say("desk.limit"));
+    if (problem.code === "no-pass") throw new Mistake(say("desk.noPass"));
     throw problem;
   }
 }

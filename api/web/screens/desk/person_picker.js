@@ -54,6 +54,7 @@ export function personPicker({ guests }) {
       ...(guests && text ? [option("guest", isOnly, say("desk.asGuest", { name: text }))] : []),
     );
     status.textContent = text && !members.length ? say("desk.noMember") : "";
+    list.dispatchEvent(new Event("change", { bubbles: true }));
   }
 
   input.addEventListener("input", () => {
@@ -77,5 +78,8 @@ export function personPicker({ guests }) {
   return {
     node: el("div", { class: "desk-picker" }, field(say("desk.who"), input, say("desk.name")), status, list),
     read,
+    /** The id of the member who is chosen by now, if any; `node` fires "change" when that may differ. */
+    memberId: () =>
+      shown.members.find(({ id }) => id === list.querySelector(":checked")?.getAttribute("value"))?.id,
   };
 }

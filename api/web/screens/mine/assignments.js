@@ -137,3 +137,25 @@ export function assignmentsSection(view, assignments) {
     el("ul", { class: "assignments" }, assignments.map(row)),
   );
 }
+
+/** The user's days at their fixed desks on some dates, each in the form of a booking that has `fixed` set. */
+export async function fixedDays(dates) {
+  const answer = await ask("GET", "/api/v1/assignments").catch(() => null); // the bookings are shown anyway
+  const isAmong = (date) => (each) => each.first <= date && date <= each.last;
+  const pages = new Map();
+  const dayOf = async ({ id, space_id, seat_id, from, until, weekdays, released }, date) => {
+    const weekday = WEEKDAYS.at(new Date(date).getUTCDay() - 1);
+    if (date < from || date > (until ?? date) || !weekdays.includes(weekday) || released.some(isAmong(date)))
+      return [];
+    const path = `/api/v1/spaces/${encodeURIComponent(space_id)}/availability?date=${date}`;
+    if (!pages.has(path)) pages.set(path, ask("GET", path));
+    const { slots, seats } = (await pages.get(path)).body;
+    const seat = seats.find((each) => each.id === seat_id);
+    const own = slots.filter((_, at) => ["mine", "past"].includes(seat?.slots[at]));
+    if (!own.length) return [];
+    const times = { starts_at: own[0].starts_at, ends_at: own.at(-1).ends_at };
+    return { id: `${id}-${date}`, space_id, seat_id, seat_label: seat.label, ...times, fixed: true };
+  };
+  const days = (answer?.body.items ?? []).flatMap((each) => dates.map((date) => dayOf(each, date)));
+  return (await Promise.all(days)).flat();
+}

@@ -16,7 +16,7 @@ import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
 import { TIME_LIMITS } from "../book/day.js";
 import { statesFor, suits } from "../book/moving.js";
-import { costLine } from "../passes/cost.js";
+import { costLine, isWithin, unpayableSeats } from "../passes/cost.js";
 import { roomOf } from "../rooms/attendees.js";
 import { durationText, slotsOf } from "./labels.js";
 
@@ -38,6 +38,7 @@ export function openMove(booking, done, series = null) {
     done,
     series,
     page: null,
+    unpayable: new Set(),
     turn: 0,
     slots: slotsOf(booking) || 1,
     start: booking.starts_at,
@@ -61,6 +62,7 @@ export function openMove(booking, done, series = null) {
         change: () => {
           form.slots = Number(length.value);
           if (form.page) drawChoices(form);
+          if (form.cost && form.date.value) loadDay(form); // the price depends on the length
         },
       },
     },
@@ -104,8 +106,10 @@ async function loadDay(form) {
       "GET",
       `/api/v1/spaces/${encodeURIComponent(form.space.id)}/availability?date=${form.date.value}`,
     );
-    if (turn !== form.turn) return; // another day was chosen meanwhile
+    const unpayable = await unpayableSeats(form.booking, body.slots, form.slots);
+    if (turn !== form.turn) return; // another day or length was chosen meanwhile
     form.page = body;
+    form.unpayable = unpayable;
     drawChoices(form);
   } catch (problem) {
     if (turn !== form.turn) return;
@@ -133,7 +137,9 @@ function seatsAt(form, at) {
   const alike = page.seats.filter(({ id }) =>
     isRoom ? suits(space, booking, rooms.get(id)) : !rooms.has(id),
   );
-  return alike.filter((seat) =>
+  const gainsTime = !isWithin(booking, page.slots[at], page.slots[at + slots - 1]);
+  const payable = alike.filter(({ id }) => !(gainsTime && form.unpayable.has(id)));
+  return payable.filter((seat) =>
     statesFor(space, booking, page.slots, seat)
       .slice(at, at + slots)
       .every((state, step) => {
@@ -156,11 +162,13 @@ function drawChoices(form) {
   if (!seats.some((each) => each.id === form.seat))
     form.seat = (seats.find((each) => each.id === form.booking.seat_id) || seats[0])?.id || null;
   clear(form.choices);
-  if (!free.length)
+  if (form.unpayable.size)
+    form.choices.append(el("p", { class: "quiet", data: { unpayable: "" }, text: say("passes.unpayable") }));
+  else if (!free.length)
     form.choices.append(
       el("p", { class: "quiet", text: say(page.slots.length ? "mine.noneFree" : "mine.closedDay") }),
     );
-  else {
+  if (free.length) {
     form.choices.append(
       chips(
         "move-time",

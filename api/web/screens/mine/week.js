@@ -16,6 +16,7 @@ import { clock, dateOf, dayName, daysAfter, foreignZone, hoursName, today } from
 import { busy, toast } from "../../lib/ui.js";
 import { statesFor } from "../book/moving.js";
 import { meetingNotes } from "../rooms/attendees.js";
+import { fixedDays } from "./assignments.js";
 import { allPages } from "./data.js";
 import { slotsOf, zoneOf } from "./labels.js";
 import { moveBack, movePath, openMove } from "./move.js";
@@ -73,7 +74,10 @@ async function show(container, parameters) {
     clearTimeout(view.timer);
     view.timer = setTimeout(() => read(view), RELOAD_MS);
   };
-  const stops = [followOwn(["deskraft.booking", "deskraft.meeting"], view.again), onReset(view.again)];
+  const stops = [
+    followOwn(["deskraft.booking", "deskraft.meeting", "deskraft.assignment"], view.again),
+    onReset(view.again),
+  ];
   await read(view);
   return () => {
     view.turn = -1;
@@ -88,11 +92,16 @@ async function read(view) {
   const { turn, dates } = view;
   const asked = new URLSearchParams({ from: dates[0], to: daysAfter(dates[DAYS - 1], 1) });
   try {
-    const [{ items }] = await Promise.all([allPages(`/api/v1/bookings?${asked}`), spaces()]);
+    const [{ items }, fixed] = await Promise.all([
+      allPages(`/api/v1/bookings?${asked}`),
+      fixedDays(dates),
+      spaces(),
+    ]);
     if (turn !== view.turn || view.held) return;
     if (view.pressed) return view.again(); // drawing would replace what is under the mouse
     view.bookings = items
       .filter((each) => isLive(each) || each.status === "completed")
+      .concat(fixed)
       .sort((one, other) => Date.parse(one.starts_at) - Date.parse(other.starts_at));
     draw(view);
   } catch (problem) {
@@ -183,6 +192,7 @@ function block(view, booking, left, width) {
     el("b", { text: booking.seat_label }),
     " ",
     el("span", { text: hoursName(booking.starts_at, booking.ends_at) }),
+    booking.fixed && el("span", { class: "fixed", text: say("assignments.one") }),
   ];
   const data = { booking: booking.id };
   const name = [placeName(booking), booking.subject, ...meetingNotes(booking)].filter(Boolean).join(" · ");

@@ -25,6 +25,40 @@ function costText({ unit, amount, balance, affordable }, repeats) {
   return say(amount ? "passes.cost.paid" : "passes.cost.covered", values);
 }
 
+async function costOf(spaceId, place) {
+  const query = new URLSearchParams(Object.entries(place).filter(([, value]) => value));
+  const path = `/api/v1/spaces/${encodeURIComponent(spaceId)}/cost?${query}`;
+  return (await ask("GET", path).catch(() => null))?.body;
+}
+
+/**
+ * The ids of the seats to which a booking cannot move for lack of passes, with this many of a day's slots. The
+ * price is the same all day and for all seats that need a pass, so one question for each kind of zone is enough.
+ */
+export async function unpayableSeats(booking, daySlots, slots) {
+  const space = spaceOf(booking.space_id);
+  const start = daySlots.find(
+    (each, at) => daySlots[at + slots - 1] && !isWithin(booking, each, daySlots[at + slots - 1]),
+  );
+  if (!start || !requiresPasses(space)) return new Set();
+  const isRoom = (seat) => Boolean(seat?.capacity);
+  const wantsRoom = isRoom(space.seats.find(({ id }) => id === booking.seat_id));
+  const kinds = Map.groupBy(
+    space.seats.filter((seat) => isRoom(seat) === wantsRoom),
+    (seat) => space.zone_rules.some((rule) => rule.zone === seat.zone && rule.passes_required),
+  );
+  const unpayable = async (seats) => {
+    const place = { seat_id: seats[0].id, starts_at: start.starts_at, slots, booking_id: booking.id };
+    return (await costOf(space.id, place))?.affordable === false ? seats.map(({ id }) => id) : [];
+  };
+  return new Set((await Promise.all([...kinds.values()].map(unpayable))).flat());
+}
+
+/** Whether a booking has all the time from one slot to another. */
+export const isWithin = (booking, first, last) =>
+  Date.parse(booking.starts_at) <= Date.parse(first.starts_at) &&
+  Date.parse(last.ends_at) <= Date.parse(booking.ends_at);
+
 /**
  * A line for the cost in a space, or null where no pass is needed. `ask({seat_id, starts_at, slots, user_id,
  * booking_id}, repeats)` fills it. It never blocks a booking: the cluster decides that.
@@ -37,9 +71,7 @@ export function costLine(spaceId) {
   async function update(place, repeats = false) {
     latest += 1;
     const mine = latest;
-    const query = new URLSearchParams(Object.entries(place).filter(([, value]) => value));
-    const path = `/api/v1/spaces/${encodeURIComponent(spaceId)}/cost?${query}`;
-    const cost = place.seat_id && (await ask("GET", path).catch(() => null))?.body;
+    const cost = place.seat_id && (await costOf(spaceId, place));
     if (mine !== latest) return;
     node.textContent = cost ? costText(cost, repeats) : "\u00a0";
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
