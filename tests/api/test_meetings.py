@@ -4,6 +4,7 @@ import re
 
 import msgspec
 import pytest
+from icalendar import Calendar
 
 from deskraft.api.spaces.spaces import admin
 from deskraft.node.config.delivery import Smtp
@@ -319,3 +320,38 @@ async def test_an_import_does_not_shrink_a_room_under_a_meeting(office):
     body = {"what": "seats", "space_id": "hq", "csv": "seat,capacity\nA1,2\nB1,2"}
     refused = await (await office.node.post("/api/v1/admin/import", body, office.admin)).json()
     assert [(each["line"], each["code"]) for each in refused["lines"]] == [(2, "meetings-too-large")]
+
+
+async def test_an_attendee_checks_the_meeting_in(office):
+    node = office.node
+    await good(await node.post(f"{HQ}/checkin", {"grace_minutes": 15}, office.admin))
+    attended, declined = await meeting(office), await meeting(office, "B1")
+    await good(await node.post(f"{declined}/attendees/decline", None, office.bob))
+    node.replica.set_clock(at(10))
+    bob = (await node.tokens("bob"))["access_token"]
+    assert (await office.get(BOOKINGS, bob))["items"][0]["check_in_by"]
+    seen = await good(await node.post(f"{attended}/checkin", None, bob))
+    assert (seen["note"], seen["attendees"][1]["email"], seen["check_in_by"]) == (None, None, None)
+    await expect_problem(await node.post(f"{declined}/checkin", None, bob), 404, "booking-not-found")
+    for _ in range(4):
+        node.replica.advance(5 * 60)
+        await tick(office)
+    alice = (await node.tokens("alice"))["access_token"]
+    assert [(await office.get(each, alice))["status"] for each in (attended, declined)] == [
+        "confirmed",
+        "released",
+    ]
+
+
+async def test_odd_texts_stay_text_in_mails_and_feeds(office, mails):
+    settings = Notifications(office.bob_id, "bob@example.org", "en", ALL, 0, True, 0, 0, "1.0")
+    office.node.replica.state.notifications.put_settings(settings)
+    odd = 'a;b,c\\ "<b>" Bcc: x@example.org'
+    await meeting(office, subject=odd, attendees=[{"user_id": office.bob_id}, VERA | {"name": odd}])
+    sent = await mails()
+    assert sent.keys() == {"bob@example.org", VERA["email"]}
+    feed = await (await office.node.get(await opened(office.node, office.bob))).text()
+    for calendar in (feed, *(each.body("calendar") for each in sent.values())):
+        (event,) = Calendar.from_ical(calendar).walk("VEVENT")
+        assert (odd in event["SUMMARY"]) == (calendar != sent[VERA["email"]].body("calendar"))
+    assert not any(each.message["Bcc"] or "<b>" in each.body("html") for each in sent.values())

@@ -53,9 +53,11 @@ def set_check_in(tables: Tables, context: ApplyContext, envelope: Envelope, comm
 # Allowed on full disks: the seat would be released otherwise.
 @rule(CheckIn, grows=False, attributed=False)
 def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command: CheckIn) -> Outcome:
-    """Check in to a booking. Idempotent."""
+    """Check in to a booking, or to a meeting that one attends. Idempotent."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
-    booking = booking_for(tables, user_id, command.booking_id)
+    booking = booking_for(tables, user_id, command.booking_id) or _attended(
+        tables, user_id, command.booking_id
+    )
     if booking is None:
         return context.refuse(why_not_found(tables, command.booking_id))
     if not may_check_in(tables, booking):
@@ -69,6 +71,12 @@ def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     position = arrive(tables, context, booking, user_id)
     audit.record_for_another(tables, context, position, user_id, "booking-checked-in", booking)
     return Outcome("ok", context.index, position, booking)
+
+
+def _attended(tables: Tables, user_id: str, booking_id: str) -> Booking | None:
+    meeting = tables.meetings.by_booking.get(booking_id)
+    attendee = None if meeting is None else meeting.member(user_id)
+    return tables.bookings.by_id[booking_id] if attendee and attendee.status == "invited" else None
 
 
 def arrive(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: str) -> int:

@@ -103,7 +103,8 @@ function actions(view, booking) {
   };
   if (booking.organiser) {
     const refuse = named("decline", "danger", (button) => decline(view, booking, button));
-    return el("div", { class: "acts" }, refuse, toCalendar(booking, placeName(booking)));
+    const arrive = mustCheckIn && named("checkIn", "main", (button) => checkIn(view, booking, button));
+    return el("div", { class: "acts" }, arrive, refuse, toCalendar(booking, placeName(booking)));
   }
   const note = named("note", "quiet only", async () => {
     if (await writeOn(booking)) await view.reload();
