@@ -39,23 +39,23 @@ ON_ALL_CORES = ("-n", "auto", "--dist", "worksteal")
 SABOTAGE = "tests/chaos/test_sabotage.py"
 EPILOG = """\
 parts (--only) that run to their end, however long it takes:
-  planted     every planted defect must still be found, within its whole budget of seeds, in worlds and in storms
-  variants    the tests that ./scripts/test leaves out: more languages and devices, more requests, worlds that once showed a defect
-  documents   every page followed to the letter, and clients that others generate from the document of the API
-  tests       the tests that draw by chance, with fresh draws: Hypothesis and all others
-  page        how fast the page is there: Lighthouse, and a slow network
+  planted     every planted defect must still be found, in the simulator and on real processes
+  variants    the tests that ./scripts/test leaves out: more languages, devices and requests, and seeds that once showed a defect
+  documents   the commands of every page, the operator's drill, and clients generated from the OpenAPI document
+  tests       the randomised tests, with fresh seeds
+  page        the page's loading time: Lighthouse, and a slow network
 
-parts that share the rest of the time:
-  mutants     small defects made from the source; those that no fast test notices are listed
+parts that share the remaining time, half a minute each at least:
+  mutants     mutation testing; lists the mutants that no fast test catches
   storm       faults on real processes, as ./scripts/chaos
   api         random requests to a real cluster, as ./scripts/conformance
-  simulation  fresh seeds of simulated clusters
+  simulation  simulated clusters with fresh seeds
 
 what to do with a finding:
-  a seed of the simulation   ./scripts/nightly --keep SEED   makes it a member of the corpus that ./scripts/test runs every time
-  an example of Hypothesis   copy it from the log into the test, as @example(...)
-  a storm, or a request      mend it, with a test of its own: processes do not repeat to the letter
-  a mutant that survived     a test that notices it, unless it means the same"""
+  a simulator seed        ./scripts/nightly --keep SEED adds it to the corpus that ./scripts/test runs
+  a Hypothesis example    copy it from the log into the test, as @example(...)
+  storm or api            fix it and write a test: runs on real processes do not repeat exactly
+  a surviving mutant      write a test that catches it, unless it changes no behaviour"""
 
 
 @dataclass
@@ -231,7 +231,7 @@ PARTS: dict[str, tuple[float, Callable[[Part, Time], None]]] = {
 def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="./scripts/nightly",
-        description="Look for what no test has seen yet: fresh seeds, storms, random requests, mutants. ./scripts/test is the gate.",
+        description="Run the long tests, and search for new defects with fresh seeds, faults, random requests and mutants.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -243,17 +243,15 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         help="how long, all parts together (default 1); parts that run to their end may take longer",
     )
     length.add_argument("--minutes", type=float, metavar="M", help="the same in minutes")
-    parser.add_argument("--only", metavar="LIST", help="these parts alone, with commas between")
+    parser.add_argument("--only", metavar="LIST", help="only these parts, separated by commas")
     parser.add_argument(
-        "--seed", type=int, metavar="N", help="decides all other seeds (default: a random one, printed)"
+        "--seed", type=int, metavar="N", help="determines all other seeds (default: a random one, printed)"
     )
-    parser.add_argument(
-        "--record", type=Path, metavar="FILE", help="add a line about this night to FILE as well"
-    )
+    parser.add_argument("--record", type=Path, metavar="FILE", help="also append this run's summary to FILE")
     parser.add_argument(
         "--keep",
         metavar="SEED[:NODES]",
-        help="no night: add a simulated world to the corpus of ./scripts/test",
+        help="only add a simulator seed to the corpus of ./scripts/test",
     )
     parser.add_argument(
         "--why", default="", metavar="TEXT", help="with --keep: what it showed (default: what it shows now)"
@@ -283,7 +281,7 @@ def _keep(words: str, why: str) -> int:
     print(f"seed {job.seed}, {job.members} members, shows: {shown or 'nothing'}")
     kept = corpus.keep(job, why or shown or "clean when it was kept")
     print(
-        f"{corpus.CORPUS.relative_to(ROOT)}: {'added; commit it with what mends it' if kept else 'it was there already'}"
+        f"{corpus.CORPUS.relative_to(ROOT)}: {'added; commit it with the fix' if kept else 'it was there already'}"
     )
     return 0
 
@@ -340,7 +338,7 @@ def _verdict(parts: list[Part], seed: int, commit: str, folder: Path, interrupte
         for finding in part.findings:
             print(f"    {finding}")
     findings = sum(len(part.findings) for part in parts)
-    print(f"what each part said: {folder}; what to do with a finding: ./scripts/nightly --help")
+    print(f"logs: {folder}; what to do with a finding: ./scripts/nightly --help")
     word = "FAILED" if findings else "STOPPED before the end" if interrupted else "OK"
     print(
         f"{word}: {findings} findings in {len(parts)} parts, {sum(part.seconds for part in parts) / 60:.1f} minutes, seed {seed}, {commit}"
