@@ -26,6 +26,8 @@ async def test_a_fixed_desk(node: Node, open_page: OpenPage, language: str, devi
     page = await at_the_desk(node, open_page, language=language, device=device)
     await page.goto(url + "#/desk?space=hq&as=list")
     await expect(page.locator("[data-booking]")).to_have_count(3)
+    if device == "phone":
+        await page.locator("#desk-more").click()
     await page.get_by_role("button", name="Fixed desks" if language == "en" else "Закреплённые места").click()
     await page.locator("[data-act=assign]").click()
     form = page.locator("dialog[open]").last

@@ -17,11 +17,11 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, lo
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
     "en": {
-        "desk": "Front desk", "book": "New booking", "send": "Book", "late": "late", "here": "checked in", "move": "Move",
+        "desk": "Front desk", "book": "New booking", "send": "Book", "late": "not checked in", "here": "checked in", "move": "Move",
         "back": "Undo", "ended": "ended early",
     },
     "ru": {
-        "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "late": "опаздывает", "here": "на месте", "move": "Перенести",
+        "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "late": "без отметки", "here": "на месте", "move": "Перенести",
         "back": "Вернуть", "ended": "завершена досрочно",
     },
 }  # fmt: skip
@@ -192,3 +192,28 @@ async def test_a_booking_is_asked_for_and_approved(
     await expect(waits).to_have_count(0)
     await person.evaluate("location.hash = '#/history'")
     await expect(person.locator(".history-list")).to_contain_text(ASKED[language][2])
+
+
+async def test_a_chosen_desk_is_never_replaced_by_another(node: Node, open_page: OpenPage) -> None:
+    page = await at_the_desk(node, open_page)
+    await page.evaluate("location.hash = '#/desk'")
+    await page.locator("[data-name='A3 13:00']").click()
+    form = page.locator("dialog form")
+    await form.locator("[name=slots]").select_option("2")  # Carol has it from two
+    await expect(form.locator("[name=seat]")).to_have_value("")
+    await expect(form.locator("p.warn")).to_contain_text("A3 isn’t free")
+    await form.locator("[name=slots]").select_option("1")
+    await expect(form.locator("[name=seat]")).to_have_value("A3")
+    await expect(form.locator("p.warn")).to_be_empty()
+
+
+async def test_undo_gives_back_the_rest_of_a_booking_that_began_slots_ago(
+    node: Node, open_page: OpenPage
+) -> None:
+    await booked(node, await node.user("dave"), "B1", MONDAY, 9, 4)
+    page = await at_the_desk(node, open_page, device="phone")
+    await page.evaluate("location.hash = '#/desk'")
+    await expect(row(page, "dave")).to_be_in_viewport(ratio=1)
+    await act(page, "dave", "absent")
+    await page.get_by_role("button", name="Undo").click()
+    await expect(row(page, "dave").filter(has_text="10:00–13:00")).to_have_count(1)

@@ -118,6 +118,7 @@ async def test_staff_sets_up_screens_and_prints_codes(node: Node, open_page: Ope
     page = await open_page(str(node.client.make_url("/")))
     await log_in(page, "clerk", PASSWORD)
     await page.locator("#nav").get_by_role("link", name="Front desk").click()
+    await page.locator("#desk-more").click()
     await page.get_by_role("button", name="Screens and QR codes").click()
     await page.get_by_role("button", name="New screen").click()
     form = page.locator("dialog form")

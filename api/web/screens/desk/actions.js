@@ -5,7 +5,7 @@ import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { isLive, placeName, spaces } from "../../lib/spaces.js";
-import { toast } from "../../lib/ui.js";
+import { problemText, toast } from "../../lib/ui.js";
 import { choice, field, form } from "../admin/forms.js";
 import { slotsOf } from "../mine/labels.js";
 import { openMove } from "../mine/move.js";
@@ -149,10 +149,21 @@ async function giveUp(view, item, why) {
   const { space_id, seat_id, starts_at, note, user, guest } = item;
   const whom = user ? { user_id: user.id } : { guest };
   const again = { space_id, seat_id, starts_at, slots: slotsOf(item), note: note || "", ...whom };
-  const takeBack = () =>
-    done(view, ask("POST", "/api/v1/bookings", { body: again })).catch(() =>
-      toast(say("mine.goneMeanwhile", { what: placeName(item) }), { kind: "bad" }),
-    );
+  const { slots } = view.day;
+  const takeBack = () => {
+    // Slots that are over cannot be booked again.
+    const rest = slots.filter((slot) => slot.to > Date.now() && slot.from < Date.parse(item.ends_at));
+    const isLate = rest.length > 0 && rest[0].from > Date.parse(starts_at);
+    const body = isLate
+      ? { ...again, starts_at: rest[0].starts_at, slots: slotsOf({ ...item, starts_at: rest[0].starts_at }) }
+      : again;
+    return done(view, ask("POST", "/api/v1/bookings", { body })).catch((problem) => {
+      const isTaken = problem.code === "seat-taken";
+      toast(isTaken ? say("mine.goneMeanwhile", { what: placeName(item) }) : problemText(problem), {
+        kind: "bad",
+      });
+    });
+  };
   toast(say("mine.cancelled", { what: `${nameOf(item)}, ${placeName(item)}` }), {
     actions: again.slots && (user || guest) ? [{ text: say("mine.takeBack"), act: takeBack }] : [],
   });

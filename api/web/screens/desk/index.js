@@ -6,6 +6,7 @@
 
 import { ask } from "../../lib/api.js";
 import { chip, labelled, placeholder, trouble } from "../../lib/components.js";
+import { menu } from "../../lib/dialog.js";
 import { clear, el, find, icon } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { say } from "../../lib/i18n.js";
@@ -24,6 +25,7 @@ import { seatsAndHours } from "./seats.js";
 
 const RELOAD_MS = 200; // events that come together are one reading
 const MINUTE_MS = 60_000; // then somebody is late, or an hour is over
+const WIDE_PIXELS = 640;
 const LAYOUTS = ["seats", "list"];
 const STATES = {
   here: ["good", "✓"],
@@ -49,7 +51,7 @@ async function show(container, parameters) {
     turn: 0,
     showsPast: false,
   };
-  view.layout = LAYOUTS.find((each) => each === parameters.as) || LAYOUTS[Number(innerWidth < 640)];
+  view.layout = LAYOUTS.find((each) => each === parameters.as) || LAYOUTS[Number(innerWidth < WIDE_PIXELS)];
   view.body = el("div", { class: "desk" }, placeholder(4));
   container.append(head(view), el("h2", {}), controls(view, all), view.body);
   if (!space) {
@@ -86,20 +88,31 @@ function head(view) {
       icon(picture),
       say(name),
     );
+  const daily = [
+    press("desk.plans.title", "quiet", "calendar", async () => view.day && openPlans(view)),
+    el("a", { class: "button quiet", href: "#/desk/passes" }, icon("list"), say("passes.title")),
+    press("assignments.title", "quiet", "seat", async () => view.day && openAssignments(view)),
+  ];
+  const rare = [
+    press("mine.print", "quiet", "print", async () => window.print()),
+    press("history.csv", "quiet", "download", async () => save(view)),
+    press("door.setup", "quiet", "fit", async () => go("door/setup", { space: view.space?.id })),
+  ];
+  const isNarrow = innerWidth < WIDE_PIXELS;
+  const more = el("button", { type: "button", id: "desk-more", text: say("desk.more") });
+  const panel = el("div", { class: "panel card" }, el("div", { class: "links" }, isNarrow && daily, rare));
+  // A dialog gives the focus back to what had it, and the menu is closed by then.
+  panel.addEventListener("click", () => more.focus(), true);
   return el(
     "header",
-    { class: "view-head" },
+    { class: "view-head desk-head" },
     el("h1", { text: say("desk.title") }),
     el(
       "div",
       { class: "acts" },
       press("desk.book", "main", "plus", async () => view.day && bookFor(view)),
-      press("desk.plans.title", "quiet", "calendar", async () => view.day && openPlans(view)),
-      el("a", { class: "button quiet", href: "#/desk/passes", text: say("passes.title") }),
-      press("assignments.title", "quiet", "seat", async () => view.day && openAssignments(view)),
-      press("mine.print", "quiet", "print", async () => window.print()),
-      press("history.csv", "quiet", "download", async () => save(view)),
-      press("door.setup", "quiet", "seat", async () => go("door/setup", { space: view.space?.id })),
+      !isNarrow && daily,
+      menu(more, panel),
     ),
   );
 }
@@ -133,15 +146,16 @@ function controls(view, all) {
   });
   return el(
     "form",
-    { class: "row no-print", on: { submit: (event) => event.preventDefault() } },
-    labelled(
-      say("book.space"),
-      choice(
-        all.map((each) => [each.id, each.name]),
-        view.space?.id,
-        (id) => turnTo({ space: all.find((each) => each.id === id) }),
+    { class: "row no-print desk-controls", on: { submit: (event) => event.preventDefault() } },
+    all.length > 1 &&
+      labelled(
+        say("book.space"),
+        choice(
+          all.map((each) => [each.id, each.name]),
+          view.space?.id,
+          (id) => turnTo({ space: all.find((each) => each.id === id) }),
+        ),
       ),
-    ),
     labelled(say("book.date"), date),
     labelled(
       say("book.layout"),

@@ -3,7 +3,7 @@
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
-import { placeName } from "../../lib/spaces.js";
+import { labelOf, placeName } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { choice, field, form, Mistake } from "../admin/forms.js";
 import { durationText } from "../mine/labels.js";
@@ -28,7 +28,7 @@ export async function bookFor(view, at = -1, seat = "") {
   const { day, space } = view;
   const open = day.slots.map((slot, number) => ({ ...slot, number })).filter((slot) => slot.to > Date.now());
   if (!open.length) {
-    toast(say("book.shut"), { kind: "bad" });
+    toast(say(day.slots.length ? "book.day-over" : "book.shut"), { kind: "bad" });
     return;
   }
   const who = personPicker({ guests: true });
@@ -37,7 +37,12 @@ export async function bookFor(view, at = -1, seat = "") {
     String(at < 0 ? open[0].number : at),
     { name: "start" },
   );
-  const [length, where] = [choice([], "", { name: "slots" }), choice([], "", { name: "seat" })];
+  const [length, where] = [
+    choice([], "", { name: "slots" }),
+    choice([], "", { name: "seat", required: true }),
+  ];
+  const notice = el("p", { class: "warn", role: "status" });
+  let wanted = seat; // the desk that the user chose, which is never replaced for them
   const note = el("input", { name: "note", maxlength: 200, autocomplete: "off" });
   const refill = (select, options, chosen) =>
     select.replaceChildren(
@@ -52,12 +57,21 @@ export async function bookFor(view, at = -1, seat = "") {
       length.value || "1",
     );
     const last = day.slots[first + Number(length.value || 1) - 1];
+    const free = seatsFree(view, day.slots[first].from, last.to);
+    const isLost = wanted && !free.some((each) => each.id === wanted);
+    const options = free.map((each) => [each.id, each.label]);
     refill(
       where,
-      seatsFree(view, day.slots[first].from, last.to).map((each) => [each.id, each.label]),
-      where.value || seat,
+      isLost ? [["", "—"], ...options] : options,
+      wanted || free.find((each) => !each.capacity)?.id,
     );
+    if (!free.length) notice.textContent = say("book.none");
+    else notice.textContent = isLost ? say("desk.notFree", { seat: labelOf(space.id, wanted) }) : "";
   };
+  where.addEventListener("change", () => {
+    wanted = where.value;
+    fit();
+  });
   for (const each of [start, length]) each.addEventListener("change", fit);
   fit();
   const cost = costLine(space.id);
@@ -71,7 +85,7 @@ export async function bookFor(view, at = -1, seat = "") {
     content: [
       who.node,
       el("div", { class: "desk-pair" }, field(say("mine.time"), start), field(say("mine.length"), length)),
-      field(say("mine.seat"), where),
+      el("div", {}, field(say("mine.seat"), where), notice),
       field(say("desk.note"), note),
       cost && el("div", {}, cost.node),
     ],

@@ -4,6 +4,7 @@
 import { dialog } from "../../lib/dialog.js";
 import { el, findAll } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
+import { labelOf } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { deeds, isTaking, nameOf, seatsFree } from "./actions.js";
@@ -104,7 +105,9 @@ function open(view, item) {
     content: el(
       "div",
       { class: "stack" },
-      el("p", { text: hoursName(item.starts_at, item.ends_at) }),
+      el("p", {
+        text: `${labelOf(item.space_id, item.seat_id)} · ${hoursName(item.starts_at, item.ends_at)}`,
+      }),
       item.note && el("p", { text: item.note }),
     ),
     actions: deeds(view, item),
