@@ -22,8 +22,8 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, lo
 
 DRAWING = png(900, 500)
 OFFICES = {
-    "en": ("Mission Street Hub", "Desk 1-Desk 36, Phone booth 1-2\nMeeting room, Boardroom", "Desk 7"),
-    "ru": ("Офис на Неве", "Стол 1–20, А1-А16, Б7, В7\nПереговорная 1, Переговорная 2", "Стол 7"),
+    "en": ("Mission Street Hub", "Desk 1-Desk 36\nPhone booth 1-4", "Desk 7"),
+    "ru": ("Офис на Неве", "Стол 1–20, А1-А16, Б7, В7\nКабинка 1, Кабинка 2", "Стол 7"),
 }
 
 
@@ -184,3 +184,48 @@ async def test_going_back_changes_the_space_and_a_booked_placeholder_is_retired(
     (space,) = (await (await fresh.get("/api/v1/spaces")).json())["items"]
     assert [seat["id"] for seat in space["seats"]] == ["A1", "A2", "A3", "Booth"]
     assert (space["id"], space["slot_minutes"], space["hours"]["sat"]["closes"]) == ("office", 720, "20:00")
+
+
+async def test_meeting_rooms_are_created_as_rooms_and_going_back_keeps_them(fresh, open_page):
+    async def capacities():
+        (space,) = await managed_spaces(fresh)
+        return {seat["label"]: seat.get("capacity") or 0 for seat in space["seats"]}
+
+    page = await visit(fresh, open_page)
+    await log_in(page, "admin", PASSWORD)
+    await start(page, "Hub", "A1, Boardroom")
+    await page.locator("[name=rooms]").fill("Room 1-2, a1")
+    await page.locator("#setup-next").click()
+    await expect(page.get_by_role("alert")).to_contain_text("more than once: a1")
+    await page.locator("[name=rooms]").fill("Room 1-2")
+    await page.locator("[name=capacity]").fill("4")
+    await go_on(page, "plan")
+    assert await capacities() == {"A1": 0, "Boardroom": 0, "Room 1": 4, "Room 2": 4}
+    await page.reload()
+    await page.get_by_role("button", name="Back").click()
+    await expect(page.locator("[name=rooms]")).to_have_value("Room 1, Room 2")
+    await page.locator("[name=seats]").fill("A1, Room 2")
+    await page.locator("[name=rooms]").fill("Room 1, Boardroom")
+    await go_on(page, "plan")
+    assert await capacities() == {"A1": 0, "Boardroom": 4, "Room 1": 4, "Room 2": 0}
+
+
+async def test_continue_waits_for_a_drawing_that_is_still_being_prepared(fresh, open_page):
+    page = await visit(fresh, open_page)
+    await log_in(page, "admin", PASSWORD)
+    await start(page, "Hub", "A1")
+    await go_on(page, "plan")
+    await page.evaluate(
+        """() => {
+            const { decode } = Image.prototype;
+            const held = new Promise((done) => { window.release = done; });
+            Image.prototype.decode = function () { return held.then(() => decode.call(this)); };
+        }"""
+    )
+    await page.locator("[name=picture]").set_input_files(
+        {"name": "a.png", "mimeType": "image/png", "buffer": DRAWING}
+    )
+    await page.locator("#setup-next").click()
+    await page.evaluate("release()")
+    await at_step(page, "rules")
+    assert len((await managed_spaces(fresh))[0]["pictures"]) == 1

@@ -14,6 +14,7 @@ const MAX_SIDE = 8192;
 const MAX_PIXELS = 4096 * 4096; // the largest canvas of Safari on a phone
 const QUALITIES = [0.9, 0.75];
 const SMALLER = 0.75; // for the next attempt, when no quality fits
+const PHOTO_BYTES = 1024 * 1024; // a larger JPEG is taken for a photograph
 const MAX_ATTEMPTS = 8;
 
 async function decoded(file) {
@@ -29,11 +30,12 @@ async function decoded(file) {
   }
 }
 
-async function encoded(canvas, quality) {
+async function encoded(canvas, quality, isPhoto) {
   const as = (type) =>
     new Promise((done) => {
       canvas.toBlob(done, type, quality);
     });
+  if (isPhoto) return as("image/jpeg"); // WebP takes many seconds over the grain of a photograph
   // A browser that cannot write WebP answers with PNG, which suits line drawings but not photographs.
   const blob = await as("image/webp");
   return blob?.type === "image/png" && blob.size > MAX_BYTES ? as("image/jpeg") : blob;
@@ -56,7 +58,7 @@ export async function readPicture(file) {
     pen.imageSmoothingQuality = "high";
     pen.drawImage(image, 0, 0, canvas.width, canvas.height);
     for (const quality of QUALITIES) {
-      const blob = await encoded(canvas, quality);
+      const blob = await encoded(canvas, quality, file.type === "image/jpeg" && file.size > PHOTO_BYTES);
       if (blob && blob.size <= MAX_BYTES) return { blob, width: canvas.width, height: canvas.height };
     }
   }

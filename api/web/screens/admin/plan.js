@@ -43,7 +43,9 @@ function floorControls(draft, report, addresses) {
   };
   const file = el("input", { type: "file", name: "picture", accept: PICTURE_TYPES, hidden: true });
   const upload = el("button", { type: "button", on: { click: () => file.click() } });
-  const take = (chosen) =>
+  /** @type {Promise<unknown> | null} */
+  let reading = null; // of a file that is not in the draft yet
+  const read = (chosen) =>
     busy(upload, async () => {
       report(t("plan.reading"));
       try {
@@ -58,6 +60,11 @@ function floorControls(draft, report, addresses) {
         report("");
       }
     });
+  const take = (chosen) => {
+    reading ??= read(chosen).finally(() => {
+      reading = null;
+    });
+  };
   file.addEventListener("change", () => file.files?.length && take(file.files[0]));
   const remove = button(t("plan.removeImage"), () => {
     draft.setPicture(null);
@@ -71,7 +78,8 @@ function floorControls(draft, report, addresses) {
     remove.hidden = !draft.now.pictures.has(draft.floor);
     upload.textContent = t(remove.hidden ? "plan.uploadImage" : "plan.replaceImage");
   };
-  return { nodes: [chooser, upload, file, remove, button(t("plan.addFloor"), addFloor)], update, take };
+  const nodes = [chooser, upload, file, remove, button(t("plan.addFloor"), addFloor)];
+  return { nodes, update, take, reading: () => reading };
 }
 
 /** The switch between selecting and drawing, with the hint that belongs to each. */
@@ -171,6 +179,7 @@ export function planEditor(held, { ownSave = true } = {}) {
   async function save() {
     stage.inert = true; // a change made now would be lost when the stored plan is read again
     try {
+      await floors.reading();
       return await store(held, draft, report);
     } finally {
       stage.inert = false;
@@ -206,12 +215,13 @@ export function planEditor(held, { ownSave = true } = {}) {
     event.preventDefault();
     if (event.dataTransfer?.files.length) floors.take(event.dataTransfer.files[0]);
   });
-  guard(node, draft.isDirty);
+  const isDirty = () => draft.isDirty() || floors.reading() !== null;
+  guard(node, isDirty);
   update(true);
   const close = () => {
     for (const address of addresses) URL.revokeObjectURL(address);
   };
-  return { node, save, close, isDirty: draft.isDirty };
+  return { node, save, close, isDirty };
 }
 
 /** The tab of a space. */

@@ -6,8 +6,8 @@ import { change, changedOf, choice, field, fill, settings, t } from "./common.js
 import { limitFields } from "./limits.js";
 import { numberSetting, UNITS } from "./sentences.js";
 
-const MAX_CAPACITY = 1000;
-const USUAL_CAPACITY = 6;
+export const MAX_CAPACITY = 1000;
+export const USUAL_CAPACITY = 6;
 const FOR_DESKS = ["one_seat_at_a_time", "passes_required"]; // passes that a space requires cover its rooms
 
 /** Fields filled with what `seats` have in common. `changesOf(seat)`: what was changed. */

@@ -73,19 +73,25 @@ export const seatListOf = (names) =>
 
 const someOf = (names) => [...new Set(names)].slice(0, 5).join(", ") + (names.length > 5 ? "…" : "");
 
-function checked(text, existing) {
+/** The names in `text`. Throws a Mistake for one that the space has (`existing`) or another list has (`listed`). */
+export function checkedNames(text, existing, listed = []) {
   const names = seatNames(text);
   const taken = new Set(existing.map(nameKey));
   const known = names.filter((name) => taken.has(nameKey(name)));
   if (known.length) throw new Mistake(t("list.known", { seats: someOf(known) }));
-  const twice = names.filter((name) => taken.size === taken.add(nameKey(name)).size);
+  const twice = [...listed, ...names].filter((name) => taken.size === taken.add(nameKey(name)).size);
   if (twice.length) throw new Mistake(t("list.twice", { seats: someOf(twice) }));
   if (taken.size > MAX_SEATS) throw new Mistake(t("list.tooMany", { max: MAX_SEATS }));
   return names;
 }
 
 /** The field and its preview. `existing`: the names that the space has. `read()` gives the names typed. */
-export function seatListField({ value = "", existing = [], autofocus = false } = {}) {
+export function seatListField({
+  value = "",
+  existing = [],
+  label = t("list.label"),
+  autofocus = false,
+} = {}) {
   const input = el("textarea", {
     name: "seats",
     rows: 2,
@@ -103,7 +109,7 @@ export function seatListField({ value = "", existing = [], autofocus = false } =
     let names = [];
     let mistake = "";
     try {
-      names = checked(input.value, existing);
+      names = checkedNames(input.value, existing);
     } catch (error) {
       if (!(error instanceof Mistake)) throw error;
       mistake = error.message;
@@ -119,8 +125,8 @@ export function seatListField({ value = "", existing = [], autofocus = false } =
   const node = el(
     "div",
     { class: "seat-list" },
-    field(t("list.label"), input, t("list.hint")),
+    field(label, input, t("list.hint")),
     el("div", { class: "seat-preview" }, status, chips),
   );
-  return { node, input, read: () => checked(input.value, existing) };
+  return { node, input, read: () => checkedNames(input.value, existing) };
 }

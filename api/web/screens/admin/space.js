@@ -3,6 +3,7 @@
 
 import { mayLeave } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
+import { durationName } from "../../lib/time.js";
 import {
   button,
   changedOf,
@@ -26,7 +27,7 @@ import rooms from "./rooms.js";
 import rules from "./rules.js";
 import seats from "./seats.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
-import { zoneInput } from "./space_fields.js";
+import { zoneField } from "./space_fields.js";
 import { deletionCard } from "./spaces.js";
 
 /** The name, the zone, the slots; and retiring it. */
@@ -40,14 +41,15 @@ function general(body, held, redraw) {
     max: 1200,
     hint: t("keepHistoryHint"),
   });
+  const zone = zoneField(space.timezone, t("timezoneHint"));
   const shape = settings(
     [
       field(t("name"), el("input", { name: "name", value: space.name, required: true, maxlength: 100 })),
-      field(t("timezone"), zoneInput(space.timezone), t("timezoneHint")),
+      zone.node,
       field(
         t("slot"),
         choice(
-          slots.map((each) => [String(each), t("minutes", { count: each })]),
+          slots.map((each) => [String(each), durationName(each)]),
           String(space.slot_minutes),
           { name: "slot" },
         ),
@@ -60,13 +62,13 @@ function general(body, held, redraw) {
       ),
     ],
     async () => {
-      const { name, timezone, slot } = Object.fromEntries(new FormData(shape));
+      const { name, slot } = Object.fromEntries(new FormData(shape));
       return save(
         held,
         {
           body: changedOf(space, {
             name,
-            timezone,
+            timezone: zone.read(),
             slot_minutes: Number(slot),
             anonymous: anonymous.read(),
             keep_history_months: history.read(),

@@ -44,25 +44,18 @@ export const draftOf = ({ name, timezone, hours, opens, closes, slot_minutes }) 
 const weekOf = ({ days, opens, closes }) =>
   Object.fromEntries(DAYS.map((day) => [day, days.includes(day) ? { opens, closes } : null]));
 
-/** The zones of the world, offered while one types. */
-export const zoneInput = (value) =>
-  el(
-    "span",
-    {},
-    el("input", {
-      name: "timezone",
-      value,
-      required: true,
-      list: "admin-zones",
-      autocomplete: "off",
-      "aria-label": t("timezone"),
-    }),
-    el(
-      "datalist",
-      { id: "admin-zones" },
-      Intl.supportedValuesOf("timeZone").map((each) => el("option", { value: each })),
-    ),
-  );
+/** The zones of the world. Each has its name in the page's language too, by which the browser also finds it. */
+const zoneOptions = () =>
+  Intl.supportedValuesOf("timeZone").map((timeZone) => {
+    const parts = new Intl.DateTimeFormat(locale(), {
+      timeZone,
+      timeZoneName: "shortGeneric",
+    }).formatToParts();
+    return el("option", {
+      value: timeZone,
+      label: parts.find((part) => part.type === "timeZoneName")?.value,
+    });
+  });
 
 /** The zone that a text names, by its whole name or by its city, in any case; null if there is none. */
 function zoneNamed(text) {
@@ -78,6 +71,34 @@ function zoneNamed(text) {
   }
 }
 
+/** A time zone, with suggestions and the time there. */
+export function zoneField(value, note = "") {
+  const input = el("input", {
+    name: "timezone",
+    value,
+    required: true,
+    list: "admin-zones",
+    autocomplete: "off",
+    "aria-label": t("timezone"),
+  });
+  const options = el("datalist", { id: "admin-zones" });
+  const node = field(t("timezone"), el("span", {}, input, options), " ");
+  const read = () => (input.value === value ? value : (zoneNamed(input.value) ?? input.value));
+  const update = () => {
+    const timeZone = zoneNamed(input.value);
+    const time = timeZone && new Date().toLocaleTimeString(locale(), { timeZone, timeStyle: "short" });
+    // The server may know a stored zone that this browser does not.
+    const mistake = time || input.value === value ? "" : t("setup.badZone");
+    const hints = [time && t("setup.timeThere", { time }), note];
+    find(node, "small").textContent = mistake || hints.filter(Boolean).join(". ");
+    input.setCustomValidity(mistake);
+  };
+  input.addEventListener("focus", () => options.append(...zoneOptions()), { once: true });
+  input.addEventListener("input", update);
+  update();
+  return { node, read };
+}
+
 /** The name and the time zone. */
 export function nameFields(draft) {
   const name = el("input", {
@@ -90,19 +111,10 @@ export function nameFields(draft) {
     autocomplete: "organization",
     placeholder: t("setup.nameExample"),
   });
-  const zone = field(t("timezone"), zoneInput(draft.timezone), " ");
-  const [input, hint] = [find(zone, "input"), find(zone, "small")];
-  const update = () => {
-    const timeZone = zoneNamed(input.value);
-    const time = timeZone && new Date().toLocaleTimeString(locale(), { timeZone, timeStyle: "short" });
-    hint.textContent = time ? t("setup.timeThere", { time }) : t("setup.badZone");
-    input.setCustomValidity(time ? "" : t("setup.badZone"));
-  };
-  input.addEventListener("input", update);
-  update();
+  const zone = zoneField(draft.timezone);
   return {
-    nodes: [field(t("name"), name), zone],
-    read: () => ({ name: name.value.trim(), timezone: zoneNamed(input.value) ?? input.value }),
+    nodes: [field(t("name"), name), zone.node],
+    read: () => ({ name: name.value.trim(), timezone: zone.read() }),
   };
 }
 
@@ -158,9 +170,12 @@ export function hoursFields(draft) {
   };
 }
 
-/** Create the space, open on every day; `reviseSpace` then closes the others. Resolves with it, as `readSpace` does. */
-export async function createSpace({ days: _, ...draft }, names) {
-  const body = { ...draft, seats: names.map((label) => ({ label })) };
+/**
+ * Create the space with its desks, open on every day; `matchSeats` then adds the rooms, and `reviseSpace` closes
+ * the other days. Resolves with it, as `readSpace` does.
+ */
+export async function createSpace({ days: _, ...draft }, seats) {
+  const body = { ...draft, seats: seats.filter((seat) => !seat.capacity) };
   try {
     return await readSpace((await ask("POST", "/api/v1/admin/spaces", { body })).body.space_id);
   } catch (problem) {

@@ -4,13 +4,13 @@ import { ask } from "../../lib/api.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
-import { button, fill, folded, form, frame, hoursText, href, load, t } from "./common.js";
-import { seatListField } from "./seat_list.js";
+import { button, fill, folded, form, frame, hoursText, href, load, readSpace, t } from "./common.js";
+import { matchSeats, placeFields } from "./places.js";
 import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";
 import { createSpace, hoursFields, nameFields, newDraft, reviseSpace } from "./space_fields.js";
 
 async function create() {
-  const [names, hours, list] = [nameFields(newDraft()), hoursFields(newDraft()), seatListField()];
+  const [names, hours, list] = [nameFields(newDraft()), hoursFields(newDraft()), placeFields()];
   /** @type {any} */
   let held = null;
   await form({
@@ -21,7 +21,9 @@ async function create() {
       hours.check();
       const draft = { ...names.read(), ...hours.read() };
       held ??= await createSpace(draft, list.read());
-      list.input.disabled = true; // should the next request fail, only that is repeated
+      list.node.disabled = true; // should the next request fail, the space is not created again
+      if (!(await matchSeats(held, list.read()))) return null;
+      held = await readSpace(held.id);
       return reviseSpace(held, draft);
     },
   });

@@ -156,7 +156,8 @@ export class Gestures {
     const { draft, canvas, tools } = this;
     return (event, done) => {
       const area = between(from, canvas.pointOf(event));
-      const boxes = block(area, tools.columns, tools.rows).slice(0, draft.unplaced().length);
+      const left = draft.unplaced().length;
+      const boxes = left === 1 ? block(area, 1, 1) : block(area, tools.columns, tools.rows).slice(0, left);
       canvas.sketch(done ? [] : boxes);
       if (!done) return;
       if (Math.min(area.width, area.height) < LEAST_PIXELS * canvas.pixel()) this.stamp(from);

@@ -114,7 +114,7 @@ export default {
     const body = el("div", { class: "setup", tabindex: -1 });
     container.append(body);
     /** @type {any} */
-    const guide = { held: null, draft: newDraft(), list: "", setup: null };
+    const guide = { held: null, draft: newDraft(), list: null, setup: null };
     guide.noteStep = (step) => note("admin/setup", { space: guide.held.id, step });
     let step = null;
     const draw = async (at) => {

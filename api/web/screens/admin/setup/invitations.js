@@ -49,7 +49,7 @@ function invitation(links, kind, drawing, terms) {
 export function invitations(guide) {
   const { id, seats } = guide.held.space;
   guide.links ??= { members: [], staff: [] };
-  const uses = Math.min(MAX_USES, Math.max(50, 3 * seats.length)); // desks are shared
+  const uses = Math.min(MAX_USES, 50 * Math.ceil((3 * seats.length) / 50)); // desks are shared
   return {
     node: el(
       "div",

@@ -8,9 +8,8 @@ import { ask } from "../../../lib/api.js";
 import { el, find } from "../../../lib/dom.js";
 import { change, changedOf, field, readSpace, t } from "../common.js";
 import { limitFields } from "../limits.js";
+import { matchSeats, placeFields, typedOf } from "../places.js";
 import { planEditor } from "../plan.js";
-import { changeSeats, removalOf } from "../seat_forms.js";
-import { nameKey, seatListField, seatListOf } from "../seat_list.js";
 import { createSpace, hoursFields, nameFields, reviseSpace } from "../space_fields.js";
 import { invitations } from "./invitations.js";
 
@@ -44,38 +43,21 @@ async function removePlaceholder({ setup }) {
   return true;
 }
 
-/** Make the desks of the space those of the list. A name that only changed its case is the same desk. */
-function matchSeats(held, names) {
-  const { seats } = held.space;
-  const wanted = new Map(names.map((name) => [nameKey(name), name]));
-  const known = new Set(seats.map((seat) => nameKey(seat.label)));
-  const body = {
-    add: names.filter((name) => !known.has(nameKey(name))).map((label) => ({ label })),
-    ...removalOf(
-      held,
-      seats.filter((seat) => !wanted.has(nameKey(seat.label))),
-    ),
-  };
-  for (const { id, label } of seats) {
-    const name = wanted.get(nameKey(label)) ?? label;
-    if (name !== label) body.change.push({ id, label: name });
-  }
-  return Object.values(body).every((each) => !each.length) || changeSeats(held, body);
-}
-
 function desks(guide) {
-  const value = guide.list || seatListOf(guide.held?.space.seats.map((seat) => seat.label) ?? []);
-  const list = seatListField({ value, autofocus: true });
+  const stored = typedOf(guide.held?.space.seats ?? []);
+  const list = placeFields(guide.list ?? stored, true);
   return {
     fields: list.node,
     keep() {
-      guide.list = list.input.value;
+      guide.list = list.typed();
     },
     async save() {
+      const resize = Number(list.typed().capacity) !== stored.capacity;
       if (!guide.held) {
         guide.held = await createSpace(guide.draft, list.read());
         guide.noteStep("desks");
-      } else if (!(await matchSeats(guide.held, list.read()))) return false;
+      }
+      if (!(await matchSeats(guide.held, list.read(), resize))) return false;
       Object.assign(guide.held, await readSpace(guide.held.id));
       return (await reviseSpace(guide.held, guide.draft)) && removePlaceholder(guide);
     },
