@@ -140,3 +140,10 @@ def test_the_api_is_asked_only_for_languages_that_it_has() -> None:
     """`language()` may be `de` or `kk`, which the API refuses: requests take `apiLanguage()`."""
     sent = re.compile(r"\blanguage(: |=).*\b(language|locale)\(\)")
     assert [path for path in WEB.rglob("*.js") if sent.search(path.read_text(encoding="utf-8"))] == []
+
+
+def test_every_act_of_the_audit_is_in_a_category() -> None:
+    (source,) = [text for name, text in scripts() if name.endswith("audit.js")]
+    patterns = re.findall(r"/(.+)/,\n", source[source.index("const GROUPS") : source.index("const READABLE")])
+    acts = [key.removeprefix("admin.did.") for key in dictionary("en") if key.startswith("admin.did.")]
+    assert [act for act in acts if not any(re.search(each, act) for each in patterns)] == []

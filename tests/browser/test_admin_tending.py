@@ -148,6 +148,19 @@ async def test_the_audit_goes_on_and_is_filtered(node: Node, page: Page) -> None
     await expect(page.locator("main")).to_contain_text("No earlier entries.")
 
 
+async def test_the_audit_shows_and_finds_things_by_name(node: Node, page: Page) -> None:
+    await node.patch("/api/v1/admin/spaces/berlin/seats/D1", {"label": "Window desk"}, await node.admin())
+    await page.reload()
+    await show(page, "audit")
+    for name, sentence in (
+        ("window desk", "admin changed the desk Berlin · Window desk"),
+        ("root", "admin made root an administrator"),
+    ):
+        await page.get_by_label("Space, desk or person").fill(name)
+        await page.get_by_role("button", name="Show", exact=True).click()
+        await expect(page.locator(".admin-audit > li > span")).to_have_text([sentence])
+
+
 async def test_staff_is_named(node: Node, page: Page) -> None:
     """By ticks, and shown beside the login; the audit tells of it."""
     user_id = await node.register("annie")

@@ -67,7 +67,8 @@ export const cityOf = (zone) =>
   (language() === "ru" && CITIES[zone]) || zone.split("/").pop().replaceAll("_", " ");
 
 /** "Москва, UTC+3" for a zone at an instant of the API. */
-export const zoneName = (zone, instant) => `${cityOf(zone)}, ${offsetName(offsetOf(instant))}`;
+export const zoneName = (zone, instant) =>
+  zone === "UTC" ? zone : `${cityOf(zone)}, ${offsetName(offsetOf(instant))}`;
 
 /** The same, or "" if the browser's clock shows the same time at that instant. */
 export const foreignZone = (zone, instant) =>

@@ -77,6 +77,6 @@ function link(id, name) {
   return dialog({
     title: `${say("sso.link")}: ${name}`,
     content: el("div", { class: "stack" }, labelled(say("sso.passwordHere"), password.field), notice),
-    actions: [{ text: say("ui.no") }, { text: say("join.next"), kind: "main", act }],
+    actions: [{ text: say("admin.dismiss") }, { text: say("join.next"), kind: "main", act }],
   });
 }

@@ -45,7 +45,6 @@ function show(container) {
       "div",
       { class: "panels" },
       nameCard(),
-      sessionsCard(sessions),
       passwordCard(() => loadSessions(sessions)),
       factorsCard(() => {
         loadSessions(sessions);
@@ -57,6 +56,7 @@ function show(container) {
       visibilityCard(),
       colleaguesCard(),
       deputiesCard(),
+      sessionsCard(sessions),
       tokensCard(),
       dataCard(),
       eraseCard(),
@@ -229,7 +229,7 @@ function openErase() {
     title: say("account.eraseTitle"),
     content,
     actions: [
-      { text: say("ui.no") },
+      { text: say("admin.dismiss") },
       {
         text: say("account.eraseDo"),
         kind: "danger",

@@ -69,7 +69,7 @@ export function recordList(path, filters, beside) {
     if (cursor) foot.focus({ preventScroll: true });
   };
   draw();
-  return el("div", { class: "card security-log" }, rows, foot);
+  return el("div", { class: "security-log" }, rows, foot);
 }
 
 function notMe(each) {

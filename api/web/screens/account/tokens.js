@@ -154,7 +154,7 @@ export async function createToken(owner) {
     title: say("tokens.new"),
     guarded: true,
     content,
-    actions: [{ text: say("ui.no") }, { text: say("tokens.create"), kind: "main", act }],
+    actions: [{ text: say("admin.dismiss") }, { text: say("tokens.create"), kind: "main", act }],
   });
 }
 

@@ -3,20 +3,52 @@
 import { ask } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { knows } from "../../lib/i18n.js";
-import { button, choice, field, frame, here, href, load, t } from "./common.js";
+import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
+import { button, choice, field, frame, here, href, load, Mistake, t } from "./common.js";
+import { nameKey } from "./seat_list.js";
 
 const ENOUGH = 20; // lines that a press on "more" shall bring, where a filter finds few on a page
 const MAX_PAGES = 10; // that one press asks for
 
-/** What an act is about, by how its name begins or ends. */
+/** What an act is about, by its name. */
 const GROUPS = {
   people:
-    /^(user-|service-|people-|password-|factors-|account-|staff-|groups?-|limits-|deputies-|registration-|provider-|invit)/,
-  bookings: /^(booked|bookings?)-/,
-  spaces: /^(space-|seats?-|check-in-)/,
+    /^(user|service|people|password|factors|account|staff|groups?|limits|deputies|registration|provider|passes|visibility|(all-)?sessions)-|^invit/,
+  bookings: /^(booked|bookings?|request|waitlist|desk|assignments)-/,
+  spaces: /^(space|seats?|check-in|picture|kiosk|calendar)-/,
   sinks: /^(sink|mail-text)-/,
-  cluster: /(member|disk|leadership|snapshot|backup|peer-tls|signing-key)/,
+  cluster: /member|disk|leadership|snapshot|backup|peer-tls|signing-key|segment|upgrades/,
 };
+/** Acts whose detail is a name or a reason. That of others is for programs, and is shown with the record. */
+const READABLE = /^(space-deleted|group-|kiosk-removed|picture-|user-blocked)/;
+
+/** A space or a desk by its name, while it has one. */
+function placeText(subject) {
+  const [spaceId, seatId] = subject.split("/");
+  return [spaceOf(spaceId)?.name ?? spaceId, seatId && labelOf(spaceId, seatId)].filter(Boolean).join(" · ");
+}
+
+function detailText({ what, detail }) {
+  if (what === "staff-changed") return detail?.split(" ").map(placeText).join(", ");
+  return READABLE.test(what) && !detail?.startsWith("{") ? detail : "";
+}
+
+/** The ID of the one space, desk or person with this name. Any other text is taken for an ID. */
+async function subjectNamed(text, all) {
+  if (!text) return "";
+  const isNamed = (name) => name && nameKey(name) === nameKey(text);
+  const people = (await ask("GET", `/api/v1/people?${new URLSearchParams({ search: text })}`)).body.items;
+  const found = [
+    ...all.filter((space) => isNamed(space.name) || space.id === text).map((space) => space.id),
+    ...all.flatMap((space) =>
+      space.seats.filter((seat) => isNamed(seat.label)).map((seat) => `${space.id}/${seat.id}`),
+    ),
+    ...people.filter((each) => isNamed(each.login) || isNamed(each.display_name)).map((each) => each.id),
+  ];
+  if (found.length > 1 && !found.includes(text))
+    throw new Mistake(t("aboutSeveral", { ids: found.slice(0, 5).join(", ") }));
+  return found.length === 1 ? found[0] : text;
+}
 
 function line(each) {
   const key = `did.${each.what}`;
@@ -27,7 +59,9 @@ function line(each) {
     subject:
       each.subject === "guest"
         ? t("guest")
-        : each.subject_display_name || each.subject_login || each.subject.replace("/", " · "),
+        : each.subject_display_name ||
+          each.subject_login ||
+          (GROUPS.spaces.test(each.what) ? placeText(each.subject) : each.subject),
     what: each.what,
   };
   return el(
@@ -38,7 +72,7 @@ function line(each) {
       "span",
       {},
       t(knows(`admin.${key}`) ? key : "did", values),
-      each.detail && !each.detail.startsWith("{") && el("small", { text: each.detail }),
+      detailText(each) && el("small", { text: detailText(each) }),
     ),
     el(
       "details",
@@ -62,15 +96,16 @@ export default {
       [["", t("all")], ...Object.keys(GROUPS).map((each) => [each, t(`group.${each}`)])],
       topic,
     );
-    const about = el("input", { type: "search", value: subject, maxlength: 64, placeholder: "hq, hq/A1, …" });
+    const about = el("input", { type: "search", value: subject, maxlength: 64 });
     let number = 0; // of the drawing that counts: an older one, still on its way, draws nothing
     const draw = (cursor = "", mine = number) =>
       load(foot, async () => {
         if (!cursor) rows.replaceChildren();
+        const wanted = await subjectNamed(subject, await spaces());
         let [next, found] = [cursor, 0];
         for (let page = 0; page < MAX_PAGES && found < ENOUGH && next !== null; page += 1) {
           const query = new URLSearchParams(
-            Object.entries({ subject: about.value.trim(), cursor: next }).filter(([, value]) => value),
+            Object.entries({ subject: wanted, cursor: next }).filter(([, value]) => value),
           );
           const answer = (await ask("GET", `/api/v1/admin/audit?${query}`)).body;
           if (mine !== number) return;
@@ -100,7 +135,7 @@ export default {
         { class: "row admin-filters", on: { submit: ask_ } },
         field(t("kind"), group),
         field(t("about"), about),
-        el("button", { class: "quiet", text: t("show") }),
+        el("button", { text: t("show") }),
       ),
       rows,
       foot,

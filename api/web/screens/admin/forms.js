@@ -137,10 +137,10 @@ export function form({ title, content, send, danger = false, leave = true, work 
       "form",
       { class: "admin-form" },
       content,
-      bad,
       el(
         "div",
-        { class: "row end" },
+        { class: "row end admin-send" },
+        bad,
         leave &&
           el("button", {
             type: "button",
@@ -251,11 +251,11 @@ export function copyField(title, secret) {
 }
 
 /** Something that is shown this once: a password, a secret. */
-export function showOnce(title, text, secret) {
+export function showOnce(title, text, secret, send = t("kept")) {
   return form({
     title,
     content: [el("p", { text }), copyField(title, secret)],
-    send: t("kept"),
+    send,
     leave: false,
   });
 }

@@ -98,11 +98,12 @@ function bodyOf(given) {
 }
 
 const showLink = ({ url, expires_at: until }) =>
-  showOnce(t("invited"), t("invitedHint", { until: here(until) }), url);
+  showOnce(t("invited"), t("invitedHint", { until: here(until) }), url, t("done"));
 
 function row(each, redraw) {
   const whom =
-    [each.display_name, each.address].filter(Boolean).join(" · ") || t("people_", { count: each.uses_left });
+    [each.display_name, each.address].filter(Boolean).join(" · ") ||
+    t("invite.link", { count: each.uses_left });
   const desks = (each.staff_of ?? []).map((id) => spaceOf(id)?.name ?? id).join(", ");
   const facts = [
     each.role === "admin" && t("administrator"),

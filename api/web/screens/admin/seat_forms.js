@@ -2,7 +2,7 @@
 
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { dayName } from "../../lib/time.js";
+import { dayName, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import {
   ATTRIBUTES,
@@ -189,9 +189,14 @@ export async function remove(held, seats, redraw) {
  * less.
  */
 export async function outages(held, seat, redraw) {
-  const today = new Date(Date.now() + 60_000).toISOString().slice(0, 10);
   const dateInput = (name, label) =>
-    el("input", { type: "date", name, value: today, required: true, "aria-label": label });
+    el("input", {
+      type: "date",
+      name,
+      value: today(held.space.timezone),
+      required: true,
+      "aria-label": label,
+    });
   const kept = seat.outages.map((each) => ({ ...each, reason: each.reason || "" }));
   const send = (list, says) =>
     change(held, {
@@ -233,13 +238,13 @@ export async function outages(held, seat, redraw) {
         "div",
         { class: "row times" },
         field(t("from"), dateInput("first", t("fromDate"))),
-        field(t("at"), clockInput("08:00", t("fromTime"), { name: "opens" })),
+        field(t("at"), clockInput(held.space.opens, t("fromTime"), { name: "opens" })),
       ),
       el(
         "div",
         { class: "row times" },
         field(t("to"), dateInput("last", t("toDate"))),
-        field(t("at"), clockInput("22:00", t("toTime"), { name: "closes" })),
+        field(t("at"), clockInput(held.space.closes, t("toTime"), { name: "closes" })),
       ),
       field(t("reason"), el("input", { name: "reason", maxlength: 200 }), t("reasonHint")),
     ],

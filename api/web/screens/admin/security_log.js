@@ -26,7 +26,7 @@ async function saveReceipt() {
 
 const person = ({ subject, subject_login, subject_display_name: name }) =>
   subject_login
-    ? el("a", { class: "button", href: href("security", { user_id: subject }), text: name || subject_login })
+    ? el("a", { href: href("security", { user_id: subject }), text: name || subject_login })
     : null;
 
 function show(container, { user_id = "", what = "", address = "" }) {
@@ -49,7 +49,7 @@ function show(container, { user_id = "", what = "", address = "" }) {
       { class: "row admin-filters", on: { submit } },
       field(t("kind"), kind),
       field(say("security.address"), from),
-      el("button", { class: "quiet", text: t("show") }),
+      el("button", { text: t("show") }),
     ),
     recordList(PATH, { user_id, what, address }, person),
   );

@@ -23,10 +23,7 @@ export const here = (instant) =>
     hour: "2-digit",
     minute: "2-digit",
     hourCycle: "h23",
-    timeZoneName: "shortOffset",
-  })
-    .format(new Date(instant))
-    .replace("GMT", "UTC");
+  }).format(new Date(instant));
 
 /**
  * The instant at which the clocks of a zone show this; of two the earlier one, and of an hour that is left

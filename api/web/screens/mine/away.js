@@ -24,7 +24,7 @@ export function openAway(done, assignments = []) {
       el("div", { class: "row" }, labelled(say("mine.awayFrom"), first), labelled(say("mine.awayTo"), last)),
       notice,
     ),
-    actions: [{ text: say("ui.no") }, { text: say("mine.awayDo"), kind: "danger", act: giveUp }],
+    actions: [{ text: say("mine.keep") }, { text: say("mine.awayDo"), kind: "danger", act: giveUp }],
   });
   const confirm = opened.querySelector("footer .danger");
   const look = () => {
