@@ -173,3 +173,17 @@ async def test_a_day_is_rebuilt_whole_after_many_changes(node, monkeypatch) -> N
     monkeypatch.setattr(availability, "CHANGES_PER_SEAT", 0)
     assert await book(node, alice, SEATS[-1], DAY, 10)
     assert (await good(await node.get(path)))["seats"][-1]["slots"].count("taken") == 1
+
+
+async def test_long_personal_days_do_not_evict_the_shared_pieces(node, monkeypatch) -> None:
+    tokens, path = await furnish(node, random.Random(1)), f"/api/v1/spaces/hq/availability?date={DAY}"
+    for token, seat_id in zip(tokens, SEATS, strict=False):
+        assert await book(node, token, seat_id, DAY, 10)
+    size = len(await (await node.get(path)).read())
+    monkeypatch.setattr(availability, "MAX_PERSONAL_BYTES", size // 2)
+    monkeypatch.setattr(services_of(node), "kept_answers", KeptAnswers(4 * size))
+    for token in tokens:
+        await good(await node.get(path, token))
+    monkeypatch.setattr(DayPage, "_block_json", lambda *_: pytest.fail("a block was rebuilt"))
+    for token in tokens:
+        await good(await node.get(path, token))

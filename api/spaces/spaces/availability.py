@@ -36,6 +36,8 @@ from deskraft.statemachine.store.occupancy import SeatDays
 
 MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt
 MAX_REMEMBERED_ROWS = 4_096  # of all pages; some megabytes
+# A reader's own longer day is joined for each request: a few of them would evict the shared pieces.
+MAX_PERSONAL_BYTES = 32_000
 BLOCK_SEATS = 32
 CHANGES_PER_SEAT = (
     16  # reading this many of the latest bookings and cancellations costs as much as rebuilding a seat's row
@@ -175,7 +177,9 @@ class DayPage:
                 pieces += self._running(kept, state.index, viewer, changed_index), Content(limits + b"}")
             else:
                 pieces.append(Content(b"]" + limits + b"}") if limits else _END)
-            content = kept.keep(name, JoinedContent(pieces), state.index)
+            content = JoinedContent(pieces)
+            if not has_some or len(content.body) <= MAX_PERSONAL_BYTES:
+                kept.keep(name, content, state.index)
         return content
 
     def _find_changed_blocks(self, state: State) -> None:
