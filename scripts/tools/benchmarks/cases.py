@@ -145,7 +145,7 @@ class Availability(Case):
     def next(self, user: int) -> Request:
         """The next day."""
         self._number += 1
-        return self._requests[user][self._number % HQ_DAYS]
+        return self._requests[user % USERS][self._number % HQ_DAYS]
 
 
 class History(Case):

@@ -6,18 +6,22 @@ import os
 import tempfile
 from argparse import Namespace
 from contextlib import ExitStack
+from itertools import product
 from pathlib import Path
 from statistics import median
 
 from deskraft.demo import say
 from scripts.tools.benchmarks import cases, over_http, paired
 from scripts.tools.benchmarks.goals import common
+from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.processes import Nodes
 
 CGROUPS = Path("/sys/fs/cgroup")
 MEMBERSHIPS = Path("/proc/self/cgroup")
 QUOTA_US, PERIOD_US = 2_000, 10_000  # a long period would stop a leader for long enough to cause elections
 VOTERS = (5, 3)
+# Connections. Among five nodes each batch of reads waits for a round of probes, so it takes more than a hundred to keep them all busy.
+PEOPLE = (100, 300)
 
 
 def limited_group(stack: ExitStack, name: str) -> Path:
@@ -41,7 +45,6 @@ def limited_group(stack: ExitStack, name: str) -> Path:
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
     """No figures where no quota can be set."""
-    wrong: list[str] = []
     with ExitStack() as stack:
         try:
             groups = [
@@ -62,12 +65,23 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             pids += nodes.pids()
         for group, pid in zip(groups, pids, strict=True):
             (group / "cgroup.procs").write_text(str(pid))
-        five, three = await paired.in_turns("availability", systems, chosen.rounds, chosen.seconds, wrong)
-    common.refuse(wrong)
-    ratios = paired.ratios(five.per_second, three.per_second)
+        rates = {(people, system.name): list[float]() for people in PEOPLE for system in systems}
+        for number in range(chosen.rounds):
+            say(f"case scaling, round {number + 1} of {chosen.rounds}")
+            for people, system in product(PEOPLE, systems[:: -1 if number % 2 else 1]):
+                rates[people, system.name].append(await _rate(system, people, chosen.seconds / chosen.rounds))
+    few, many = (paired.ratios(*(rates[people, system.name] for system in systems)) for people in PEOPLE)
     return {
-        "scaling.three": median(three.per_second),
-        "scaling.ratio": median(ratios),
-        "scaling.lowest": min(ratios),
-        "scaling.highest": max(ratios),
+        "scaling.three": median(rates[PEOPLE[-1], systems[-1].name]),
+        "scaling.ratio": median(many),
+        "scaling.lowest": min(many),
+        "scaling.highest": max(many),
+        "scaling.few": median(few),
     }
+
+
+async def _rate(system: paired.System, people: int, seconds: float) -> float:
+    load = Load(system.servers.addresses, people, cases.Availability(system.world))
+    tally = (await over_http.loaded(system.servers, load, seconds)).tally
+    common.refuse([f"{system.name}: {text}" for text in tally.violations])
+    return tally.answered / tally.seconds
