@@ -21,6 +21,7 @@ MEMBERSHIPS = Path("/proc/self/cgroup")
 QUOTA_US, PERIOD_US = 2_000, 10_000  # a long period would stop a leader for long enough to cause elections
 VOTERS = (5, 3)
 # Connections. Among five nodes each batch of reads waits for a round of probes, so it takes more than a hundred to keep them all busy.
+# Three nodes serve fewer reads with 300 than with 100, so peak is compared with peak.
 PEOPLE = (100, 300)
 
 
@@ -70,13 +71,17 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             say(f"case scaling, round {number + 1} of {chosen.rounds}")
             for people, system in product(PEOPLE, systems[:: -1 if number % 2 else 1]):
                 rates[people, system.name].append(await _rate(system, people, chosen.seconds / chosen.rounds))
-    few, many = (paired.ratios(*(rates[people, system.name] for system in systems)) for people in PEOPLE)
+    five, three = (
+        [max(loads) for loads in zip(*(rates[people, system.name] for people in PEOPLE), strict=True)]
+        for system in systems
+    )
+    peaks = paired.ratios(five, three)
     return {
-        "scaling.three": median(rates[PEOPLE[-1], systems[-1].name]),
-        "scaling.ratio": median(many),
-        "scaling.lowest": min(many),
-        "scaling.highest": max(many),
-        "scaling.few": median(few),
+        "scaling.three": median(three),
+        "scaling.ratio": median(paired.ratios(*(rates[PEOPLE[0], system.name] for system in systems))),
+        "scaling.peak": median(peaks),
+        "scaling.lowest": min(peaks),
+        "scaling.highest": max(peaks),
     }
 
 
