@@ -56,7 +56,7 @@ async def _explore(tmp_path: Path, plans: Sequence[Plan]) -> None:
     asked: set[str] = set()
     async with running_cluster(tmp_path, extra=EXTRA) as cluster:
         urls = cluster.urls
-        ground = await asyncio.to_thread(Fixtures, urls[0])
+        ground = await asyncio.to_thread(Fixtures, urls[0], cluster.folder)
         for number, plan in enumerate(plans):
             url = urls[number % len(urls)]
             report = await asyncio.to_thread(explore, url, ground, plan, seed)

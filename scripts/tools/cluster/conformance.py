@@ -39,6 +39,7 @@ import schemathesis
 from schemathesis.config import SchemathesisConfig
 from schemathesis.engine import events, from_schema
 
+from deskraft.statemachine.cluster.backups.model import LOCATION_PATTERN
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.ports import free_ports
 
@@ -100,8 +101,9 @@ class Report:
 class Fixtures:
     """Things that are really there, made over HTTP, and what may be put into a request of the guide's."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, folder: Path) -> None:
         self.url = url
+        self.backups = folder / "backups"
         self._count = itertools.count()
         self._admin = self._log_in(ADMIN)
         self._post("/api/v1/auth/register", USER)
@@ -295,6 +297,9 @@ class Guide:
             )
         if isinstance(body.get("issuer"), str):
             body["issuer"] = f"http://{self._ground.closed[0]}"  # an issuer is contacted when it is saved
+        schedule = body.get("backups")
+        if isinstance(schedule, dict) and re.match(LOCATION_PATTERN, str(schedule.get("folder"))):
+            schedule["folder"] = str(self._ground.backups)  # backups are written: not to places made up here
         if path == "/api/v1/events" and not {"after", "limit"} & set(case.query or {}):
             case.query = {**(case.query or {}), "limit": 5}  # the stream has no end
         if path == "/api/v1/cluster/transfer" and isinstance(body.get("to"), str):
@@ -428,7 +433,7 @@ async def campaign(seed: int, minutes: float, examples: int) -> int:
     reports: list[Report] = []
     with tempfile.TemporaryDirectory() as folder:
         async with running_cluster(Path(folder), extra=EXTRA) as cluster:
-            ground = await asyncio.to_thread(Fixtures, cluster["n1"].url)
+            ground = await asyncio.to_thread(Fixtures, cluster["n1"].url, cluster.folder)
             ends_at = time.monotonic() + minutes * 60
             for number in itertools.count():
                 for role in ROLES:
