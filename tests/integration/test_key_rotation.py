@@ -13,6 +13,7 @@ from standardwebhooks import Webhook
 
 from deskraft.client._async_client import Client
 from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.servers.receiver import receiving
 from tests.api.test_keys import verified
@@ -37,10 +38,7 @@ async def test_keys_outlive_the_secret(tmp_path: Path) -> None:
             assert code == 0, said
             return json.loads(said) if "--json" in words else said
 
-        async def upgraded() -> bool:
-            return [each.version for each in (await cluster.statuses()).values()] == [2] * 3
-
-        await cluster.wait_until(upgraded, 30, "the version does not rise")
+        await cluster.wait_for_version(VERSION)
         await run(f"login {ADMIN_LOGIN}")
         await run("key rotate")
         await run("service add lobby")

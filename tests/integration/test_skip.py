@@ -34,6 +34,21 @@ def book(tables, context, envelope, command):
 RULES[BookSeat] = replace(rule, apply=book)
 console.main()
 """
+PLANTED_IN_RELEASE = """
+from deskraft import console
+from deskraft.statemachine import state
+
+rule, needs_session = state._RULES[state.BookSeat]
+
+def book(tables, context, envelope, command):
+    outcome = rule(tables, context, envelope, command)
+    if command.seat_id == "A13":
+        {defect}
+    return outcome
+
+state._RULES[state.BookSeat] = book, needs_session
+console.main()
+"""
 RAISES, HANGS = "raise KeyError('planted')", "time.sleep(1000)"
 
 
@@ -63,7 +78,9 @@ async def test_the_cluster_gets_past_a_failing_command(tmp_path, defect, release
     program = first = (sys.executable, str(script))
     if released:
         (file,) = (ROOT / "tests/fixtures/a0419170").glob("*.whl")
-        first = (wheel.install(file, tmp_path / "released")[0], "-I", str(script))
+        older = tmp_path / "planted_in_release.py"
+        older.write_text(PLANTED_IN_RELEASE.format(defect=defect))
+        first = (wheel.install(file, tmp_path / "released")[0], "-I", str(older))
     start = (datetime.now(UTC) + timedelta(days=4)).replace(hour=9, minute=0, second=0, microsecond=0)
     async with running_cluster(tmp_path, program=(*first, "node")) as cluster, Client(cluster.urls) as ada:
         before = await booked(cluster)

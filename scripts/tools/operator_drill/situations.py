@@ -162,7 +162,7 @@ def _upgrade(stage: Stage) -> None:
 
 def _skip_entry(stage: Stage) -> None:
     rules = "rules=$(find /opt/deskraft -path '*/statemachine/booking/bookings/cancellation.py' -type f)"
-    defect = r"\ndef cancel_booking(*_):\n    raise KeyError(0)\n"
+    defect = r"\ndef cancel_and_free(*_):\n    raise KeyError(0)\n"
     uncache = 'rm -f "${rules%/*}"/__pycache__/cancellation.*'
     for number in THREE:
         stage.hosts.shell(
