@@ -10,6 +10,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import secrets
 import shutil
 import signal
@@ -37,6 +38,8 @@ SEEDS = 100_000  # more than any night simulates
 MAX_FINDINGS = 50  # kept of each part; its log has all
 ON_ALL_CORES = ("-n", "auto", "--dist", "worksteal")
 SABOTAGE = "tests/chaos/test_sabotage.py"
+COMPUTING = ("tests/api", "tests/simulation", "tests/statemachine", "tests/node")  # the longest tests first
+DRAWS = re.compile(r"\b(hypothesis|seed_of_run|running_arena)\b")  # how the night's seed reaches a test
 EPILOG = """\
 parts (--only) that run to their end, however long it takes:
   planted     every planted defect must still be found, in the simulator and on real processes
@@ -184,8 +187,8 @@ def _planted(part: Part, given: Time) -> None:
 
 
 def _variants(part: Part, given: Time) -> None:
-    _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", "tests/simulation")
-    elsewhere = ["tests/simulation", "tests/controls", "tests/docs", SABOTAGE]
+    _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", *COMPUTING)
+    elsewhere = [*COMPUTING, "tests/controls", "tests/docs", SABOTAGE]
     _pytest(part, given, "-m", "nightly", *(f"--ignore={path}" for path in elsewhere))
 
 
@@ -193,11 +196,16 @@ def _documents(part: Part, given: Time) -> None:
     _pytest(part, given, "-m", "nightly", "tests/docs")
 
 
+def drawing(*folders: str) -> list[str]:
+    """The files of tests there that depend on the seed. The others would repeat what `./scripts/test` has run."""
+    files = (file for folder in folders for file in sorted((ROOT / "tests" / folder).rglob("test_*.py")))
+    return [str(file.relative_to(ROOT)) for file in files if DRAWS.search(file.read_text(encoding="utf-8"))]
+
+
 def _tests(part: Part, given: Time) -> None:
     drawn = ["--hypothesis-profile=fresh", f"--hypothesis-seed={given.seed}"]
-    rooms = [f"tests/{room}" for room in ("statemachine", "checking", "node", "api")]
-    _pytest(part, given, *ON_ALL_CORES, *drawn, *rooms)
-    _pytest(part, given, "tests/integration")
+    _pytest(part, given, *ON_ALL_CORES, *drawn, *drawing("statemachine", "checking", "node", "api"))
+    _pytest(part, given, *drawing("integration"))
 
 
 def _page(part: Part, given: Time) -> None:

@@ -1,0 +1,26 @@
+"""What the nightly run names by its path is there, and its fresh seeds reach every test that draws."""
+
+from __future__ import annotations
+
+from scripts.tools.nightly import mutants, mutations, run
+
+
+def test_the_paths_exist() -> None:
+    named = [*run.COMPUTING, run.SABOTAGE, *mutants.TESTS, *mutations.ROOMS]
+    assert [path for path in named if not (run.ROOT / path).exists()] == []
+
+
+def test_files_that_draw_are_chosen() -> None:
+    chosen = run.drawing("integration", "statemachine")
+    assert "tests/statemachine/test_properties.py" in chosen
+    assert "tests/integration/test_kills.py" in chosen
+    assert "tests/integration/test_zones.py" in chosen
+    assert "tests/integration/test_deploy.py" not in chosen
+
+
+def test_no_other_helper_reads_the_seed() -> None:
+    """The tests that use one would be left out: add its name to `run.DRAWS`."""
+    files = (file for folder in ("scripts", "tests") for file in (run.ROOT / folder).rglob("*.py"))
+    helpers = (file for file in files if not file.name.startswith("test_"))
+    reading = {file.name for file in helpers if "seed_of_run(" in file.read_text(encoding="utf-8")}
+    assert reading == {"seeds.py", "arena.py"}
