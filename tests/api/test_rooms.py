@@ -187,6 +187,15 @@ async def test_a_cancellation_serves_who_waits_beside_it(office):
     assert (await office.get(f"{WAITLIST}/{waiting['id']}", office.bob))["status"] == "promoted"
 
 
+async def test_one_command_that_clears_both_gaps_serves_who_waits_between(office):
+    await office.set(room_gap_minutes=15)
+    await office.book("A1", 10), await office.book("A1", 12)
+    body = {"space_id": "hq", "seat_id": "A1", "starts_at": at(11)}
+    waiting = await good(await office.node.post(WAITLIST, body, office.bob), 201)
+    await good(await office.node.post(f"{BOOKINGS}/cancel-days", {"first": "2026-12-01"}, office.alice))
+    assert (await office.get(f"{WAITLIST}/{waiting['id']}", office.bob))["status"] == "promoted"
+
+
 async def test_nothing_that_looks_for_a_desk_gives_a_room(office):
     node, suggestions = office.node, "/api/v1/suggestions?space_id=hq&date=2026-12-01&time=10:00"
     room = await office.book("A1")

@@ -1,7 +1,7 @@
 """Gives one waitlist entry a seat. Who is tried, and when, is decided in `rules.py`.
 
 All that does not depend on the seat is judged once for an entry, and the verdict is reused until the command ends or the user's
-bookings change. Only a seat's zone is checked for each seat.
+bookings change. Only a seat's zone is checked for each seat. The verdict on a room is not reused: its gap depends on others' bookings.
 """
 
 from __future__ import annotations
@@ -113,7 +113,7 @@ def with_seat(want: BookSeat, seat_id: str) -> BookSeat:
 def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, listed_seat_id: str) -> Verdict:
     known = context.verdicts.setdefault(waiter.user_id, {})
     verdict = known.get(waiter.id)
-    if verdict is None:
+    if verdict is None or tables.spaces.is_room(waiter.want.space_id, listed_seat_id):
         want = waiter.want
         context.work += VERDICT_WORK + len(want.grid.windows) // 4
         denial = decision.decide(
