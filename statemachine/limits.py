@@ -142,6 +142,7 @@ MAX_PASS_LOTS = 50  # different expiry dates in one balance: too-many-passes
 MAX_PASS_AMOUNT = 100_000  # days or hours in one grant or correction: invalid-body
 MAX_LEDGER_LINES = 200_000  # lines of the ledger of passes; the oldest is deleted, and the totals stay
 MAX_LEDGER_LINES_PER_HOLDER = 5_000  # as MAX_LEDGER_LINES, for one holder
+LEDGER_SWEEP_STEP = 2_000  # lines that one entry examines for a retention period; the rest in the next entry
 MAX_SINKS = 20  # webhooks and other sinks: too-many-sinks
 MAX_HELD_EVENTS = 500  # events of one sink that await a retry; it gets no new ones until some are delivered
 MAX_DEAD_LETTERS = 1_000  # of one sink: the oldest is forgotten and counted as dropped

@@ -324,6 +324,7 @@ SINCE: dict[str, int] = {
     "pass_payments": 3,
     "pass_ledger": 3,
     "pass_ledger_count": 3,
+    "pass_ledger_swept": 3,
     "no-pass": 3,
     "pass-expired": 3,
     "balance-too-low": 3,

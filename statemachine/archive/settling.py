@@ -16,6 +16,7 @@ from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS, rooms_key
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.passes.retention import forget_places
 from deskraft.statemachine.booking.policies import DECISION_VERSION, MINUTE_MS, policy_for
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS, ARCHIVE_STEP
@@ -170,16 +171,18 @@ def _append(tables: Tables, facts: Facts, owner: str, personal: Personal) -> Non
 
 
 def _finish(tables: Tables) -> None:
-    """End a sweep, and let retention periods take effect."""
+    """End a sweep, and let retention periods take effect. It goes on in later entries while the ledger of passes takes that long."""
     archive, now_ms = tables.archive, tables.now_ms
-    tables.bookings.steps.compact()
-    tables.bookings.series_list.compact()
-    archive.expire_usage(now_ms // CELL_MS)
     cutoffs = {
         rules.space_id: cutoff_cell(now_ms, rules.keep_history_months)
         for rules in tables.spaces.rules.values()
         if rules.keep_history_months
     }
+    if not forget_places(tables, cutoffs):
+        return
+    tables.bookings.steps.compact()
+    tables.bookings.series_list.compact()
+    archive.expire_usage(now_ms // CELL_MS)
     archive.mark = replace(
         archive.mark, swept=0, sweep_at_ms=now_ms + max(1, ARCHIVE_AFTER_MS // SWEEPS), timed=bool(cutoffs)
     )

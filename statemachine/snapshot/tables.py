@@ -681,3 +681,9 @@ def _load_ledger_line(tables: Tables, line: LedgerLine) -> None:
 def _load_ledger_count(tables: Tables, count: int) -> None:
     require(count >= tables.passes.count, "more lines in the ledger than were written")
     tables.passes.count = count
+
+
+@_table("pass_ledger_swept", int, lambda tables, _: listed(filter(None, [tables.passes.swept])))
+def _load_ledger_swept(tables: Tables, number: int) -> None:
+    require(0 < number <= tables.passes.count, "a sweep beyond the ledger")
+    tables.passes.swept = number

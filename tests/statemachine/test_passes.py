@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
+from deskraft.statemachine.booking.passes import retention
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.policies import DAY_MS
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, World
@@ -37,6 +41,29 @@ def test_of_two_bookings_in_one_entry_the_first_gets_the_last_pass() -> None:
     assert world.state.passes.accounts[TEAM].balance == 5
     assert violations(world.state) == []
     sound(world)
+
+
+def test_a_retention_period_takes_old_places_out_of_the_ledger(monkeypatch) -> None:
+    monkeypatch.setattr(retention, "LEDGER_SWEEP_STEP", 2)
+    world = selling()
+    assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True), keep_history_months=1)).ok
+    assert change(world, "ann").ok
+    assert world.do(AdjustPasses((Adjustment("grant", TEAM, Lot(5)),)), session="s-root").ok
+    for name, days in ("ahead", 60), ("old", 0), ("older", 1):
+        start = FREE_CELL + days * CELLS_PER_DAY
+        world.booked(name, "A1", start, grid=world.grid((start, 1)))
+    written, interrupted = list(world.state.passes.ledger.values()), False
+    for day in range(1, 34):
+        world.now_ms += DAY_MS
+        while world.state.due_ms <= world.now_ms:
+            world.batch()
+            if world.state.passes.swept:
+                interrupted = True
+                sound(world)
+        assert day > 31 or list(world.state.passes.ledger.values()) == written
+    forgotten = [replace(line, booking_id="", space_id="", day=0) for line in written[2:]]
+    assert list(world.state.passes.ledger.values()) == written[:2] + forgotten
+    assert interrupted and not world.state.passes.swept
 
 
 @pytest.mark.parametrize(

@@ -31,6 +31,7 @@ class PassStore:
         self.payments: dict[str, Payment] = {}  # by booking
         self.ledger: OrderedDict[int, LedgerLine] = OrderedDict()  # by number, oldest first
         self.count = 0  # of all lines that were ever written
+        self.swept = 0  # the number up to which a walk of `retention.py` has come; 0: none is under way
         # Derived from here on.
         self.paid_days: dict[DeskDay, dict[str, Paid]] = {}  # by booking
         # Numbers, oldest first. A user's include what they spent of their groups' passes.

@@ -93,6 +93,15 @@ def _expire(office: Office) -> None:
         _give(office, AccountKey(user_id, "", "day"), office.now_ms - limits.MAX_PASS_LOTS)
 
 
+@timer("archive", "a retention period reaches a full ledger")
+def _forget_places(office: Office) -> None:
+    state, ledger = office.state, office.state.passes.ledger
+    state.spaces.put_rules(replace(state.spaces.rules[SPACE], keep_history_months=1))
+    for number, line in list(ledger.items()):
+        ledger[number] = replace(line, at_ms=1, booking_id="archived")
+    state.archive.mark = replace(state.archive.mark, timed=True, sweep_at_ms=office.now_ms)
+
+
 read("/api/v1/me/passes", "?limit=200", by=MEMBER)
 read(
     "/api/v1/spaces/{space_id}/cost",
