@@ -308,6 +308,31 @@ async def test_holders_do_not_wait_for_what_they_have(office: Office) -> None:
     assert await office.states() == {"free"}
 
 
+@pytest.mark.parametrize("obstacle", ["kept booking", "outage"])
+async def test_a_holder_waits_no_longer_once_the_desk_is_usable(office: Office, obstacle: str) -> None:
+    node, admin = office.node, await office.node.admin()
+    if obstacle == "outage":
+        outage = {"starts_at": f"{TUESDAY}T08:00:00+03:00", "ends_at": f"{TUESDAY}T20:00:00+03:00"}
+        await good(await node.patch(HQ + "/seats/A1", {"outages": [outage]}, admin))
+        await office.assign()
+    else:
+        kept = await booked(node, office.bob)
+        problem = await (await node.post(ASSIGNMENTS, office.body, office.clerk)).json()
+        await office.assign(affected_token=problem["affected"]["token"], if_affected="keep")
+    others = [await booked(node, office.bob, seat_id=seat_id) for seat_id in ("A2", "A3", "B1")]
+    anywhere = {"space_id": "hq", "starts_at": PLACE["starts_at"]}
+    assert (await good(await node.post("/api/v1/waitlist", anywhere, office.alice), 201))[
+        "status"
+    ] == "waiting"
+    if obstacle == "outage":
+        await good(await node.patch(HQ + "/seats/A1", {"outages": []}, admin))
+    else:
+        await good(await node.post(f"{BOOKINGS}/{kept['id']}/cancel", None, office.bob))
+    await good(await node.post(f"{BOOKINGS}/{others[0]['id']}/cancel", None, office.bob))
+    for path in "/api/v1/waitlist", BOOKINGS:
+        assert (await office.read(path, office.alice))["items"] == []
+
+
 async def test_a_booking_that_may_return_to_the_desk_is_in_the_way(office: Office) -> None:
     node = office.node
     made = await booked(node, office.bob)

@@ -191,6 +191,13 @@ async def test_a_waiter_is_served_once_they_can_pay(office: Office) -> None:
     assert (len((await office.get(BOOKINGS))["items"]), await office.left()) == (1, 0)
 
 
+async def test_imported_balances_serve_waiters_in_the_order_of_the_queue(office: Office) -> None:
+    for token in office.bob, office.alice:
+        await office.post("/api/v1/waitlist", office.place(2), token, 201)
+    await office.post(PASSES + "/import", {"csv": "login,amount\nalice,1\nbob,1\n"})
+    assert [len((await office.get(BOOKINGS, each))["items"]) for each in (office.bob, office.alice)] == [1, 0]
+
+
 async def test_nothing_is_offered_that_cannot_be_paid_for(office: Office) -> None:
     date = f"date={office.day(2)}"
     assert (await office.get(f"/api/v1/spaces/hq/availability?{date}"))["refusals"][0]["code"] == "no-pass"

@@ -65,8 +65,6 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         return refusal
     assignment, position = add(tables, context, new, command.offsets, actor_id)
     spaces.settle(tables, context, actor_id, touched, consent)
-    if touched:  # cancelled ones are out of the holder's way now
-        seating.end_waits(tables, context, assignment)
     detail = ", ".join(filter(None, (new.id, spaces.describe(*spaces.counts_of(touched, consent), ""))))
     audit.record(tables, context.index, position, actor_id, "desk-assigned", new.user_id, detail)
     return Outcome("ok", context.index, position, assignment)

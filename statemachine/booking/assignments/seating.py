@@ -86,3 +86,10 @@ def end_waits(tables: Tables, context: ApplyContext, desk: Assignment) -> None:
         if waiter.status == "waiting" and satisfies(tables, desk, waiter):
             tables.waitlist.drop(waiter)
             context.record(WaitingEnded(waiter, "booked", context.now_ms))
+
+
+def end_holders_waits(tables: Tables, context: ApplyContext, space_id: str, seat_id: str) -> None:
+    """A seat has got time back, from a kept booking or an outage: whose fixed desk it is then need wait no longer."""
+    for desk in tables.assignments.reaching(space_id, seat_id, context.now_ms // CELL_MS):
+        context.work += 1
+        end_waits(tables, context, desk)

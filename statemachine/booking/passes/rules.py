@@ -17,7 +17,7 @@ from deskraft.statemachine.booking.passes.model import (
     in_units,
 )
 from deskraft.statemachine.booking.passes.transaction import Transaction
-from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_members
+from deskraft.statemachine.booking.waitlist.rules import serve_holders
 from deskraft.statemachine.limits import (
     MAX_IMPORTED,
     MAX_PASS_ACCOUNTS,
@@ -68,11 +68,10 @@ def adjust_passes(
         audit.record(
             tables, context.index, position, actor_id, "passes-imported", "", f"{len(lines)} changed"
         )
-    for line in lines:
-        if line.amount > 0 and line.key.user_id:
-            serve_again(tables, context, line.key.user_id)
-        elif line.amount > 0:
-            serve_members(tables, context, line.key.group_id)
+    richer = [line.key for line in lines if line.amount > 0]
+    serve_holders(
+        tables, context, (key.user_id for key in richer), (key.group_id for key in richer if key.group_id)
+    )
     if is_single:
         return Outcome("ok", context.index, position, Adjusted(replace(lines[0], reason="")))
     added = sum(line.kind == "granted" for line in lines)

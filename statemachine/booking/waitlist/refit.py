@@ -19,6 +19,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.waitlist import rechecks, requeue
 from deskraft.statemachine.booking.waitlist.fitting import Windows, in_zone, is_fit, on_new_slots, restamped
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, WaitlistEntry
@@ -152,5 +153,8 @@ def serve_all(tables: Tables, context: ApplyContext, waiters: list[WaitlistEntry
 def offer_seats(tables: Tables, context: ApplyContext, space_id: str, seats: Sequence[Freed]) -> None:
     """Offer the cell ranges that changed seats have gained to the waitlist, unless all of it is deferred anyway."""
     gained = [(details, ranges) for details, ranges in seats if ranges and not details.retired]
+    for details, _ in gained if space_id in tables.assignments.by_space else ():
+        if not context.exhausted:
+            seating.end_holders_waits(tables, context, space_id, details.seat_id)
     if gained and space_id in tables.waitlist.queues and space_id not in tables.waitlist.refits:
         SeatOffers(tables, context, space_id, gained).run(line_of(tables, space_id))

@@ -225,6 +225,7 @@ def offer(
     """Give the freed cells of a seat to matching waitlist entries, in queue order."""
     if space_id not in tables.waitlist.queues or missing_place(tables, space_id, seat_id) is not None:
         return
+    seating.end_holders_waits(tables, context, space_id, seat_id)
     gap = gap_cells(tables, space_id, seat_id)  # a room's neighbouring time is freed too
     start_cell, end_cell = max(0, start_cell - gap), end_cell + gap
     if not context.exhausted:
@@ -267,8 +268,9 @@ def serve(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
 
 def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """Retry a user's waitlist entries after an obstacle may have gone: a booking that counted against a limit, or a block."""
-    while context.refunded_groups:
-        serve_members(tables, context, context.refunded_groups.popitem()[0])
+    if context.refunded_groups:
+        group_ids, context.refunded_groups = tuple(context.refunded_groups), {}
+        serve_holders(tables, context, (), group_ids)
     if user_id not in tables.waitlist.by_user or user_id in context.deferred_users:
         return
     context.verdicts.pop(user_id, None)
@@ -279,23 +281,34 @@ def serve_again(tables: Tables, context: ApplyContext, user_id: str) -> None:
             serve(tables, context, waiter)
 
 
-def serve_members(tables: Tables, context: ApplyContext, group_id: str) -> None:
-    """Retry the waitlist entries of a group's members in queue order, after the group has got passes.
+def serve_holders(
+    tables: Tables, context: ApplyContext, user_ids: Iterable[str], group_ids: Iterable[str]
+) -> None:
+    """Retry, in queue order, the waitlist entries of these users and of these groups' members, after they have got passes.
 
-    When the budget does not allow that, all waitlists are left to later entries, which costs the same for any number of groups.
+    When the budget does not allow that, all waitlists are left to later entries, which costs the same for any number of holders.
     """
     waitlist = tables.waitlist
     if not waitlist.by_user or _EVERYBODY in context.deferred_users:
         return
-    members = tables.accounts.members.get(group_id, {})
-    theirs = [waitlist.by_user[each] for each in members if each in waitlist.by_user]
-    context.work += len(members) // 8 + 4 * sum(map(len, theirs))
+    theirs = {each: waitlist.by_user[each] for each in user_ids if each in waitlist.by_user}
+    has_all = True
+    for group_id in group_ids:
+        has_all = not context.exhausted
+        if not has_all:
+            break
+        members = tables.accounts.members.get(group_id, {})
+        theirs |= {each: waitlist.by_user[each] for each in members if each in waitlist.by_user}
+        context.work += len(members) // 8
+    if has_all and not theirs:
+        return
+    context.work += 4 * sum(map(len, theirs.values()))
     if context.exhausted:
         context.deferred_users.add(_EVERYBODY)
         for space_id in sorted(waitlist.queues):
             rechecks.defer_space(tables, context, space_id)
         return
-    waiters = [waitlist.by_id[each] for ids in theirs for each in ids]
+    waiters = [waitlist.by_id[each] for ids in theirs.values() for each in ids]
     for each in sorted(waiters, key=lambda each: each.place_in_line):
         if (waiter := waitlist.by_id.get(each.id)) is not None and waiter.status == "waiting":
             serve(tables, context, waiter)

@@ -35,7 +35,6 @@ class Assignments(Machine):
     def prepare(self):
         super().prepare()
         self.fixed = {}
-        self.seated = []  # who has got days of a fixed desk by the last call
 
     def _today(self, space):
         return self.model.spaces[space].date_of(self.model.now)
@@ -81,14 +80,6 @@ class Assignments(Machine):
             for desk in self.fixed.values()
         )
 
-    def _end_waits(self, holder):
-        """Those that the holder's desks satisfy may have ended."""
-        entries = self.cluster.waitlist()
-        for name, wait in list(self.waits.items()):
-            if name not in entries and wait.owner == holder and not wait.request_id:
-                self.require(self.has_fixed_desk(holder, wait.place), Invariant.WAITLIST, "place-lost", wait)
-                del self.waits[name]
-
     def refusals(self, wish):
         found, place = super().refusals(wish), wish.place
         approved = wish.old and self.model.approved.get(wish.old.id)
@@ -113,8 +104,6 @@ class Assignments(Machine):
         for desk in self._current().values():
             if desk.seat[1] in self.model.spaces[desk.seat[0]].retired_seats:
                 desk.until = self._cell_start()
-        while self.seated:
-            self._end_waits(self.seated.pop())
         super().check_settled()
 
     def assign(self, holder, seat, days, weekdays, if_affected):
@@ -144,7 +133,6 @@ class Assignments(Machine):
                 for at in self.model.held(each)
                 if at.end > self.model.now and self._holds(desk, (at.space, at.seat), at.time)
             }
-            self.seated.append(holder)
             self.require(set(listed) == in_the_way, Invariant.MANUAL, "assign-lists-others", listed)
             self.fixed[answer.body["id"]] = desk
         self.observe(Cause("cancel", STAFF), listed if if_affected == "cancel" else [])
@@ -176,7 +164,6 @@ class Assignments(Machine):
         self.require(answer.ok == allowed, Invariant.MANUAL, f"{action}-{answer.code}", desk)
         if answer.ok:
             (desk.released.add if action == "release" else desk.released.discard)(day)
-            self.seated += [desk.holder] if action == "reclaim" else []
         self.conclude(answer, Cause(action, desk.holder), ())
 
     def end_assignment(self, name):

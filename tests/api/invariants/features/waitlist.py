@@ -133,7 +133,10 @@ class Waitlist(Machine):
         for name, wait in list(self.waits.items()):
             if wait.request_id:
                 continue
-            if entries.get(name, ("",))[0] != "waiting":
+            if self.has_fixed_desk(wait.owner, wait.place):
+                del self.waits[name]
+                self.require(name not in entries, Invariant.WAITLIST, "waits-for-own-desk", wait)
+            elif entries.get(name, ("",))[0] != "waiting":
                 del self.waits[name]
                 self.require(
                     False,
