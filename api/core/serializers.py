@@ -282,7 +282,11 @@ def _with_attendees(
 ) -> BookingView:
     """An attendee sees the title and the organiser; the note and the guests' addresses only if they may change the booking."""
     attends = meeting.member(reader_id) is not None
-    manages = not attends or may_act_for(state, reader_id, booking.user_id, booking.space_id)
+    manages = reader_id in ("", booking.user_id) or may_act_for(
+        state, reader_id, booking.user_id, booking.space_id
+    )
+    if not (attends or manages):  # they were taken off the list, and repeat a request with its key
+        return replace(view, note=None)
     attendees = []
     for each in meeting.attendees:
         user = state.accounts.users.get(each.user_id)

@@ -95,6 +95,14 @@ async def test_attendees_see_the_meeting_but_cannot_change_it(office):
     assert [each["status"] for each in (await office.get(BOOKINGS, office.bob))["items"]] == ["cancelled"]
 
 
+async def test_a_repeated_request_shows_a_removed_attendee_nothing_of_the_list(office):
+    node, path = office.node, await meeting(office)
+    await good(await node.post(f"{path}/attendees/decline", None, office.bob, Idempotency_Key="k"))
+    await good(await node.put(f"{path}/attendees", {"attendees": [VERA]}, office.alice))
+    again = await good(await node.post(f"{path}/attendees/decline", None, office.bob, Idempotency_Key="k"))
+    assert (again.get("attendees", []), again["note"], again["subject"]) == ([], None, None)
+
+
 async def test_the_capacity_counts_the_organiser_and_not_who_declined(office):
     node, three = office.node, [{"user_id": office.bob_id}, VERA, {"name": "Oleg"}]
     assert (await office.refused("over-capacity", attendees=three, status=422))["limit"] == 3
