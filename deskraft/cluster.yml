@@ -1,6 +1,6 @@
 # The demo cluster: three members on this machine, two coworkings, one administrator.
-# This file gives birth only; afterwards the cluster's own record of its members and spaces counts.
-# Relative paths count from the folder of this file.
+# Its nodes and spaces only bootstrap the cluster; afterwards the replicated state is authoritative.
+# Relative paths are resolved from this file's folder.
 cluster: demo
 nodes:
   n1: {raft: "127.0.0.1:7001", api: "127.0.0.1:8001"}
@@ -8,7 +8,7 @@ nodes:
   n3: {raft: "127.0.0.1:7003", api: "127.0.0.1:8003"}
 data_dir: data              # each node uses data_dir/<id>
 secret_file: data/secret    # mode 0600; authenticates the nodes to each other; made by scripts/run when missing
-bootstrap:                  # applied once, when the cluster is born
+bootstrap:                  # applied once, at the first start
   admin: {login: admin, password_env: DESKRAFT_ADMIN_PASSWORD}
   spaces:
     - id: hq
