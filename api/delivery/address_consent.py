@@ -109,7 +109,7 @@ def read_link(context: RequestContext) -> tuple[str, str]:
     """Whom the signed link in the path names, and its mailbox. Raises `Refusal`."""
     found = context.services.refusal_links.read(context.request.match_info["link"])
     if found is None:
-        raise Refusal("not-found", "This link is not whole. Copy all of it from the email.")
+        raise Refusal("not-found", "This link is incomplete. Copy all of it from the email.")
     return found
 
 
