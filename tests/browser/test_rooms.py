@@ -42,6 +42,7 @@ async def test_a_meeting_from_the_search_to_a_decline(node, open_page, language,
     await page.locator("dialog [name=subject]").fill("Budget")
     await invite(page, "bob", "member")
     await page.locator("dialog [name=attendee]").fill("Vera")
+    await expect(page.locator(".rooms-offers small")).to_be_visible()  # why no colleague is offered
     await submit(page)
     await expect(page.locator("dialog [role=alert]")).to_contain_text("Vera")  # typed, but not added
     await invite(page, "Vera <vera@example.org>", "guest")

@@ -100,6 +100,10 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
             each.display_name ? `${each.display_name} (${each.login})` : each.login,
           ),
         ),
+      // The search leaves out members whom the user may not see, and a guest without an address is told nothing.
+      ...(text && !members.length && !guest.email
+        ? [el("small", { class: "quiet", text: say("rooms.noMatch") })]
+        : []),
       ...(guest.name ? [offer(guest, say("rooms.asGuest", { name: guest.name }))] : []),
     );
   }
