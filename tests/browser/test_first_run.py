@@ -208,6 +208,22 @@ async def test_meeting_rooms_are_created_as_rooms_and_going_back_keeps_them(fres
     await page.locator("[name=rooms]").fill("Room 1, Boardroom")
     await go_on(page, "plan")
     assert await capacities() == {"A1": 0, "Boardroom": 4, "Room 1": 4, "Room 2": 0}
+    for step in ("rules", "people", "done"):
+        await go_on(page, step)
+    await expect(page.locator(".setup-lead")).to_have_text("Hub · 2 desks · 2 meeting rooms")
+    (space,) = await managed_spaces(fresh)
+    assert space["room_policy"]["horizon_days"] == 30
+
+    await page.get_by_role("link", name="Book a desk").click()
+    await expect(page.locator(".book-count")).to_have_text("2 of 2 desks free")
+    await page.evaluate("location.hash = '#/admin/space?id=hub&tab=hours'")
+    await page.get_by_role("checkbox", name="Saturday").check()
+    await expect(page.get_by_label("Saturday: Closes at")).to_have_value("20:00")  # as the other days
+    height = (await page.locator(".top").bounding_box())["height"]
+    await page.get_by_role("checkbox", name="Saturday").uncheck()
+    await page.locator("#language").select_option("ru")  # seven links, with the longest words
+    await expect(page.locator("#nav [data-view=rooms]")).to_have_text("Переговорные")
+    assert (await page.locator(".top").bounding_box())["height"] == height
 
 
 async def test_continue_waits_for_a_drawing_that_is_still_being_prepared(fresh, open_page):

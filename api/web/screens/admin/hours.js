@@ -17,12 +17,13 @@ import {
 
 export default function hours(body, held, redraw) {
   const shown = held.space.hours;
+  const usual = Object.values(shown).find(Boolean) ?? { opens: "08:00", closes: "22:00" }; // for a closed day
   const rows = DAYS.map((name, number) => {
     const given = held.space.hours[name];
     const open = el("input", { type: "checkbox", checked: Boolean(given) });
     const [from, to] = [
-      clockInput(given?.opens || "08:00", `${weekday(number)}: ${t("opens")}`),
-      clockInput(given?.closes || "22:00", `${weekday(number)}: ${t("closes")}`),
+      clockInput((given ?? usual).opens, `${weekday(number)}: ${t("opens")}`),
+      clockInput((given ?? usual).closes, `${weekday(number)}: ${t("closes")}`),
     ];
     const closed = el("span", { class: "note", text: t("closed") });
     const times = el("span", { class: "row" }, from, "–", to);

@@ -6,6 +6,7 @@ import { ask } from "../../lib/api.js";
 import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
+import { locale } from "../../lib/i18n.js";
 import { dayName, localText } from "../../lib/time.js";
 import {
   button,
@@ -31,7 +32,9 @@ const BACK_DAYS = 27; // four weeks, with today
 
 const percent = (share) => `${Math.round(share * 100)}%`;
 const level = (share) => (share === null ? "none" : String(Math.min(LEVELS, Math.ceil(share * LEVELS))));
-const hoursOf = (minutes) => t("hours", { count: Math.round(minutes / 6) / 10 });
+const inHours = (hours) =>
+  t("hours", { count: hours.toLocaleString(locale(), { maximumFractionDigits: 1 }) });
+const hoursOf = (minutes) => inHours(minutes / 60);
 
 function heat(rows) {
   const cell = (weekday, hour) => rows.find((row) => row.weekday === weekday && row.hour === hour);
@@ -110,7 +113,7 @@ function counted(rows, by) {
           el("td", { text: hoursOf(row.minutes) }),
           el("td", { text: String(row.no_shows) }),
           el("td", { text: String(row.cancelled) }),
-          el("td", { text: row.lead_hours === null ? "·" : t("hours", { count: row.lead_hours }) }),
+          el("td", { text: row.lead_hours === null ? "·" : inHours(row.lead_hours) }),
         ),
       ),
     ),

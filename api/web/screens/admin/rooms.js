@@ -15,14 +15,16 @@ export function kindFields(seats) {
   const common = (name) => (seats.every((seat) => seat[name] === seats[0][name]) ? seats[0][name] : "");
   const isMixed = common("kind") === "";
   const kinds = ["desk", "room"].map((each) => [each, t(`kind.${each}`)]);
-  const kind = choice(isMixed ? [["", t("desks.mixed")], ...kinds] : kinds, common("kind"), { name: "kind" });
+  const kind = choice(isMixed ? [["", t("desks.various")], ...kinds] : kinds, common("kind"), {
+    name: "kind",
+  });
   const capacity = el("input", {
     type: "number",
     name: "capacity",
     min: 1,
     max: MAX_CAPACITY,
     value: common("capacity") ?? USUAL_CAPACITY,
-    placeholder: common("capacity") === "" && t("desks.mixed"),
+    placeholder: common("capacity") === "" && t("desks.various"),
     required: seats.some((seat) => !seat.capacity),
   });
   const capacityField = field(t("column.capacity"), capacity, t("capacityHint"));

@@ -2,7 +2,7 @@
 
 import { el, icon } from "../../lib/dom.js";
 import { busy, empty } from "../../lib/ui.js";
-import { attributesText, button, fill, folded, moment, save, t } from "./common.js";
+import { attributesText, button, fill, folded, moment, save, seatsText, t } from "./common.js";
 import { seatFields } from "./fields.js";
 import { add, edit, outages, pathOf, remove } from "./seat_forms.js";
 import { nameKey } from "./seat_list.js";
@@ -158,7 +158,7 @@ export default function seats(body, held, redraw) {
       "div",
       { class: "row seat-tools" },
       button(t("addSeats"), () => add(held, redraw), "main"),
-      el("span", { class: "note", text: t("seats_", { count }) }),
+      el("span", { class: "note", text: seatsText(held.space.seats) }),
       search,
     ),
     count ? node : empty(t("desks.none")),

@@ -4,7 +4,19 @@ import { ask } from "../../lib/api.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
-import { button, fill, folded, form, frame, hoursText, href, load, readSpace, t } from "./common.js";
+import {
+  button,
+  fill,
+  folded,
+  form,
+  frame,
+  hoursText,
+  href,
+  load,
+  readSpace,
+  seatsText,
+  t,
+} from "./common.js";
 import { matchSeats, placeFields } from "./places.js";
 import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";
 import { createSpace, hoursFields, nameFields, newDraft, reviseSpace } from "./space_fields.js";
@@ -57,7 +69,7 @@ function card({ space, retired }) {
     "li",
     { class: `card${retired ? " past" : ""}`, data: { space: space.id } },
     el("h2", {}, el("a", { href: href("space", { id: space.id }), text: space.name })),
-    el("p", { text: `${t("seats_", { count: space.seats.length })} · ${hours}` }),
+    el("p", { text: `${seatsText(space.seats)} · ${hours}` }),
     el("p", { class: "note", text: `${space.timezone} · ID ${space.id}` }),
     retired && el("p", {}, el("a", { href: href("reports", { space: space.id }), text: t("reports") })),
   );

@@ -9,6 +9,15 @@ import { sentenceText, UNITS } from "./sentences.js";
 export const DAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 export const ATTRIBUTES = ["monitor", "window", "quiet", "accessible"];
 
+/** "40 desks · 2 meeting rooms". */
+export function seatsText(seats) {
+  const rooms = seats.filter((seat) => seat.kind === "room").length;
+  const desks = seats.length - rooms;
+  return [(desks || !rooms) && t("seats_", { count: desks }), rooms && t("rooms_", { count: rooms })]
+    .filter(Boolean)
+    .join(" · ");
+}
+
 export const moment = (instant) => `${dayName(instant)}, ${clock(instant)}`;
 
 export const span = (each) =>

@@ -207,8 +207,9 @@ export class Stage {
     timePicker.draw(day, hours, selection.longest());
     this.view.select(cells, hours);
     setText(this.notice, this.noticeText());
-    const free = this.matching.filter((row) => day.isVacant(row, hours.first, hours.last)).length;
-    setText(this.count, say("book.free-of", { free, count: this.matching.length }));
+    const desks = this.matching.filter((row) => day.rows[row].seat.kind !== "room");
+    const free = desks.filter((row) => day.isVacant(row, hours.first, hours.last)).length;
+    setText(this.count, desks.length ? say("book.free-of", { free, count: desks.length }) : "");
     if (this.map.hidden) return;
     const matching = new Set(this.matching);
     this.plan.draw(hours, cells?.row ?? null, (row) => matching.has(row));

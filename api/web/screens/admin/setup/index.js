@@ -10,7 +10,7 @@ import { hash, note } from "../../../lib/route.js";
 import { Dismissed } from "../../../lib/session.js";
 import { busy } from "../../../lib/ui.js";
 import { guard, guardFields } from "../../../lib/unsaved.js";
-import { button, fill, href, load, readSpace, t, told, unfold } from "../common.js";
+import { button, fill, href, load, readSpace, seatsText, t, told, unfold } from "../common.js";
 import { draftOf, newDraft } from "../space_fields.js";
 import { checklistCard, readProgress } from "./checklist.js";
 import { STEPS } from "./steps.js";
@@ -93,7 +93,7 @@ async function finished({ held }) {
       { class: "card setup-done", data: { step: FINISHED } },
       el("span", { class: "setup-mark" }, icon("check")),
       el("h1", { tabindex: -1, text: t("setup.ready") }),
-      el("p", { class: "setup-lead", text: `${name} · ${t("seats_", { count: seats.length })}` }),
+      el("p", { class: "setup-lead", text: `${name} · ${seatsText(seats)}` }),
       el(
         "div",
         { class: "row" },

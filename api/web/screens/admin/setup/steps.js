@@ -129,16 +129,24 @@ async function rules(guide) {
     setup.has_mail,
   );
   const limits = limitFields(isFirst ? FIRST_LIMITS : held.space.policy, { ofSpace: true });
+  // Rooms have limits of their own. Without any, they could be booked years ahead.
+  guide.limitsRooms ||=
+    isFirst &&
+    held.space.seats.some((seat) => seat.kind === "room") &&
+    !Object.values(held.space.room_policy ?? {}).some(Boolean);
   return {
     fields: [
       who.node,
       el("fieldset", {}, el("legend", { text: t("setup.limits") }), limits.common, limits.rare),
+      guide.limitsRooms && el("p", { class: "note", text: t("setup.roomLimits") }),
     ],
     async save() {
       const body = changedOf(settings, who.read());
       if (Object.keys(body).length) Object.assign(settings, (await ask("PATCH", SETTINGS, { body })).body);
       guide.hasRules = true;
-      return change(held, { body: { policy: limits.read() }, title: t("save") });
+      const policy = limits.read();
+      const ofRooms = guide.limitsRooms && { room_policy: { horizon_days: policy.horizon_days } };
+      return change(held, { body: { policy, ...ofRooms }, title: t("save") });
     },
   };
 }
