@@ -26,7 +26,7 @@ from deskraft.api.core.problems import Refusal
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
-from tests.api.conftest import CHEAP, PASSWORD, SECRET, Node, expect_problem
+from tests.api.conftest import CHEAP, PASSWORD, SECRET, Node, expect_problem, serving
 
 ME = "/api/v1/me"
 REGISTER, LOGIN = "/api/v1/auth/register", "/api/v1/auth/login"
@@ -34,6 +34,13 @@ REFRESH, LOGOUT = "/api/v1/auth/refresh", "/api/v1/auth/logout"
 
 
 ALICE = Source(known=True, client="alice")
+
+
+async def test_a_log_in_before_the_birth_is_early_and_not_wrong(replica: Any, request_seconds: float) -> None:
+    async with serving(replica, request_seconds) as node:
+        await expect_problem(
+            await node.post(LOGIN, {"login": "admin", "password": PASSWORD}), 503, "not-born"
+        )
 
 
 async def test_register_log_in_and_ask_who_i_am(node: Node) -> None:

@@ -152,6 +152,8 @@ async def open_session(context: RequestContext, body: SignInBody, device_token: 
     except Refusal:
         raise Refusal("wrong-credentials") from None  # not a valid login
     state = await context.read_state()
+    if not state.born:  # the first administrator's password is not wrong, only early
+        raise Refusal("not-born")
     known = state.user_by_login_key(login_key)
     now_ms = services.replica.now_ms()
     device = None
