@@ -43,7 +43,7 @@ async def test_a_meeting_from_the_search_to_a_decline(run):
     assert "No invitations" in await run("room", "invitations", by="bob")
     shown = await run("room", "invite", made["id"], "--remove", "vera@example.org", "--guest", "Ada")
     assert all(each in shown for each in ("declined", "[red]Oleg", "Ada")) and "Vera" not in shown
-    assert "cannot be booked" in await run("room", "book", *WHEN, "--room", "big loft", status=1)
+    assert "taken" in await run("room", "book", *WHEN, "--room", "big loft", status=1)
     assert "nobody with the login" in await run("room", "book", *WHEN, "--with", "carol", status=1)
     assert "there is no room" in await run("room", "book", *WHEN, "--room", "A2", status=2)
 
@@ -55,8 +55,18 @@ async def test_a_weekly_meeting_skips_the_days_that_are_taken(run, office):
     assert len(json.loads(await run("room", "invitations", "--json", by="bob"))["items"]) == 2
 
 
+async def test_a_named_room_says_why_not_and_skips_a_first_day_that_is_taken(run, office):
+    await office.book("A1", 14, token=office.bob)
+    crowd = "--guest", "Ada", "--guest", "Vera", "--guest", "Oleg"
+    assert "holds 3 people" in await run("room", "book", *WHEN, "--room", "A1", *crowd, status=1)
+    shown = await run("room", "book", *WHEN, "--room", "A1", "--rule", "FREQ=WEEKLY;COUNT=2")
+    assert "Not 2026-12-01 14:00: seat-taken" in shown and "2026-12-08 14:00–15:00" in shown
+
+
 async def test_limits_and_names(run, office):
     await office.set(room_gap_minutes=15, room_policy={"longest_minutes": 60})
+    shown = await run("space", "show", "hq", DESKRAFT_TOKEN=office.admin)
+    assert all(each in shown for each in ("room for 8", "rooms: longest minutes 60", "empty for 15"))
     assert "empty for 15 minutes" in await run("room", "limits", "hq")
     await run("room", "limits", "hq", "--empty-minutes", "0", status=1)
     await run("room", "find", *WHEN, "--minutes", "120", status=1)

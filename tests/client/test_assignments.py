@@ -36,3 +36,6 @@ def test_the_only_fixed_desk_needs_no_id(deskraft: Shell, node: FakeNode) -> Non
     assert "(booked: 2026-12-07)" in deskraft("assignment", "release", "2026-12-07", "2026-12-08").stdout
     node.on("GET /api/v1/assignments", ok({"items": [DESK, DESK | {"id": "f2"}]}))
     assert deskraft("assignment", "release", "2026-12-07").exit_code == 2
+    others = [DESK | {"id": "f2", "weekdays": ["wed"]}, DESK | {"id": "f3", "from": "2027-01-01"}]
+    node.on("GET /api/v1/assignments", ok({"items": [*others, DESK]}))
+    assert deskraft("assignment", "release", "2026-12-07", "2026-12-08").exit_code == 0

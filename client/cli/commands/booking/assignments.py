@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from typing import TYPE_CHECKING, Literal
 
 import click
@@ -175,7 +176,9 @@ def release(first: str, last: str | None, space_id: str | None, assignment_id: s
     """
 
     async def work(client: Client) -> Assignment:
-        return await client.assignments.release(*await _chosen(client, space_id, assignment_id), first, last)
+        return await client.assignments.release(
+            *await _chosen(client, space_id, assignment_id, first, last), first, last
+        )
 
     changed = context.run(work, _explain)
     context.show(changed, *_released(changed))
@@ -196,21 +199,33 @@ def reclaim(first: str, last: str | None, space_id: str | None, assignment_id: s
     """
 
     async def work(client: Client) -> Assignment:
-        return await client.assignments.reclaim(*await _chosen(client, space_id, assignment_id), first, last)
+        return await client.assignments.reclaim(
+            *await _chosen(client, space_id, assignment_id, first, last), first, last
+        )
 
     changed = context.run(work, _explain)
     context.show(changed, *_released(changed))
 
 
-async def _chosen(client: Client, space_id: str | None, assignment_id: str | None) -> tuple[str, str]:
+async def _chosen(
+    client: Client, space_id: str | None, assignment_id: str | None, first: str, last: str | None
+) -> tuple[str, str]:
     if space_id and assignment_id:
         return space_id, assignment_id
     mine = await client.assignments.mine()
     found = [each for each in mine if space_id in (None, each.space_id) and assignment_id in (None, each.id)]
+    if len(found) > 1:
+        found = [each for each in found if _has_a_day(each, first, last or first)] or found
     if len(found) != 1:
         have = "several fixed desks" if found else "no such fixed desk"
         raise click.UsageError(f"you have {have}: choose with --space and --id (deskraft assignment list)")
     return found[0].space_id, found[0].id
+
+
+def _has_a_day(desk: Assignment, first: str, last: str) -> bool:
+    start, end = date.fromisoformat(max(first, desk.first)), date.fromisoformat(min(last, desk.until or last))
+    days = range(min((end - start).days + 1, len(WEEKDAYS)))
+    return any(WEEKDAYS[(start.weekday() + each) % len(WEEKDAYS)] in desk.weekdays for each in days)
 
 
 def _table(found: list[Assignment]) -> Table:

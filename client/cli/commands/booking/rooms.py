@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
 from email.utils import parseaddr
 from typing import TYPE_CHECKING, Any
+from zoneinfo import ZoneInfo
 
 import click
 
@@ -136,30 +138,29 @@ def book(
 async def _offer(
     client: Client, date: str, time: str, minutes: int, space_id: str | None, seat_id: str | None, people: int
 ) -> RoomOffer:
-    if seat_id is not None:  # searching by its own size puts it among the first
-        spaces = [each for each in await client.spaces() if space_id in (None, each.id)]
-        named = [
-            (each.id, seat.capacity)
-            for each in spaces
-            for seat in each.seats
-            if seat.id == seat_id and seat.capacity
-        ]
-        if len(named) != 1:
-            raise click.UsageError(
-                "several spaces have that room: choose one with --space"
-                if named
-                else f"there is no room {seat_id}"
-            )
-        space_id, people = named[0]
-    offers = await client.rooms.search(
-        date, time, people=people, minutes=minutes, space_id=space_id, explain=True
-    )
-    found = next((each for each in offers if seat_id in (None, each.seat_id)), None)
-    if found is None:
-        raise click.ClickException(
-            f"{seat_id} cannot be booked then" if seat_id else f"no room for {people} is free then"
+    """The smallest free room, or the named one: if that cannot be had, booking it says why."""
+    if seat_id is None:
+        offers = await client.rooms.search(
+            date, time, people=people, minutes=minutes, space_id=space_id, explain=True
         )
-    return found
+        if not offers:
+            raise click.ClickException(f"no room for {people} is free then")
+        return offers[0]
+    spaces = [each for each in await client.spaces() if space_id in (None, each.id)]
+    named = [(each, seat) for each in spaces for seat in each.seats if seat.id == seat_id and seat.capacity]
+    if len(named) != 1:
+        raise click.UsageError(
+            "several spaces have that room: choose one with --space"
+            if named
+            else f"there is no room {seat_id}"
+        )
+    space, seat = named[0]
+    start = datetime.fromisoformat(f"{date}T{time}").replace(tzinfo=ZoneInfo(space.timezone))
+    if start.utcoffset() != start.replace(fold=1).utcoffset():
+        raise click.UsageError(f"the clocks change then, so {time} does not name one moment")
+    slots = -(-minutes // space.slot_minutes)
+    end = start.astimezone(UTC) + timedelta(minutes=slots * space.slot_minutes)
+    return RoomOffer(space.id, seat.id, seat.label, seat.capacity or 0, start, end, slots)
 
 
 @room.command()

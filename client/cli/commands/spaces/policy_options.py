@@ -51,5 +51,9 @@ def limit_options(command: Command) -> Command:
 def format_policy(policy: Policy) -> str:
     """The limits that there are."""
     limits = {name: getattr(policy, name) for name in policy.__struct_fields__}
-    message = ", ".join(f"{name.replace('_', ' ')} {value}" for name, value in limits.items() if value)
+    message = ", ".join(
+        name.replace("_", " ") + ("" if value is True else f" {value}")
+        for name, value in limits.items()
+        if value
+    )
     return message or "no limits"

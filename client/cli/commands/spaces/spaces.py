@@ -113,6 +113,10 @@ def show(space_id: str) -> None:
     lines += [f"  {_format_days(days)}" for days in here.special_days]
     lines.append(f"Policy: {format_policy(here.policy)}")
     lines += [f"Policy for {each.group.name}: {format_policy(each.policy)}" for each in here.group_policies]
+    if here.room_policy is not None:
+        lines.append(f"Policy for rooms: {format_policy(here.room_policy)}")
+    if here.room_gap_minutes:
+        lines.append(f"Rooms stay empty for {here.room_gap_minutes} minutes between bookings")
     lines += [f"Zone {_format_zone(each)}" for each in here.zone_rules]
     lines += [f"Part of the day: {each.name}, {each.starts}-{each.ends}" for each in here.day_parts]
     lines += [f"Field of seats: {_format_field(each)}" for each in here.seat_fields]
@@ -121,6 +125,7 @@ def show(space_id: str) -> None:
         at = f"{each.x},{each.y}" if each.x is not None and each.y is not None else ""
         state = "retired" if each in one.retired_seats else format_outages(each)
         has = [
+            *([f"room for {each.capacity}"] if each.capacity else []),
             *each.attributes,
             *(name if value is True else f"{name}={value}" for name, value in each.fields.items()),
         ]
