@@ -69,8 +69,8 @@ function card({ space, retired }) {
     "li",
     { class: `card${retired ? " past" : ""}`, data: { space: space.id } },
     el("h2", {}, el("a", { href: href("space", { id: space.id }), text: space.name })),
-    el("p", { text: `${seatsText(space.seats)} · ${hours}` }),
-    el("p", { class: "note", text: `${space.timezone} · ID ${space.id}` }),
+    el("p", { text: seatsText(space.seats) }),
+    el("p", { class: "note", text: `${hours} · ${space.timezone} · ID ${space.id}` }),
     retired && el("p", {}, el("a", { href: href("reports", { space: space.id }), text: t("reports") })),
   );
 }
