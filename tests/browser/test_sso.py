@@ -96,6 +96,7 @@ async def test_another_site_asks_first_and_an_old_sign_on_is_renewed(node: Node,
         await page.get_by_role("button", name="Continue").click()
         await expect(page.get_by_text("log out and back in")).to_be_visible()
         await page.keyboard.press("Escape")
+        await page.get_by_role("button", name="Discard changes").click()
         for button in ("#account", "#logout", "#login"):
             await page.locator(button).click()
         idp.claims["auth_time"] += 3600

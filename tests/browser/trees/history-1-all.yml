@@ -31,7 +31,7 @@
       - option "cancelled"
       - 'option "released: no check-in"'
       - option "waiting for approval"
-      - option "not approved"
+      - option "declined"
     - text: Space
     - combobox "Space":
       - option "All" [selected]
