@@ -24,15 +24,17 @@ pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning
 
 SMALL = Size(8, 100, 20, 40, 0.001, 0.02)
 FOURFOLD = Size(32, 400, 80, 160, 0.004, 0.08)
+SIXTEENFOLD = Size(128, 1_600, 320, 640, 0.016, 0.32)
 MAX_GROWTH = 6  # linear work grows fourfold, and quadratic work sixteenfold
 MAX_LINES_A_TURN = 100_000
 
-# The total work of these is a product: of waiters or a request's items, and their members' bookings. The benchmark measures them.
+# `SMALL` gives these one booking or no waitlist entry to work on, so their growth is measured from `FOURFOLD` on.
+IDLE_WHEN_SMALL = ["AnswerSeries", "CancelSeries", "ProviderLogIn"]
+# The total work of these is a product: of waiters or a request's items, and their members' bookings or fixed desks. They are allowed
+# the fourfold growth of that second factor, and no more.
 NOT_LINEAR = {
-    "AnswerSeries",
+    "BookSeries by the holder of many fixed desks",
     "BookSeries in a batch",
-    "CancelSeries",
-    "ProviderLogIn",
     "ReviseSpace shortens the hours",
 }
 
@@ -46,16 +48,16 @@ def lines(size, names):
     return dict(run.measure(office(size), names, LineMeter()))
 
 
-def faults(names):
-    small, large = lines(SMALL, names), lines(FOURFOLD, names)
+def faults(names, sizes=(SMALL, FOURFOLD), factor=1):
+    small, large = (lines(size, names) for size in sizes)
     found = []
     for name in names:
         before, after = small[name], large[name]
         if problem := before.problem or after.problem:
             found.append(f"{name}: {problem}")
-        if after.total > MAX_GROWTH * before.total:
+        if after.total > factor * MAX_GROWTH * before.total:
             found.append(f"{name}: grows from {before.total:.0f} to {after.total:.0f} lines")
-        if after.longest_turn > MAX_LINES_A_TURN:
+        if after.longest_turn > factor * MAX_LINES_A_TURN:
             found.append(f"{name}: a turn of {after.longest_turn:.0f} lines")
     return found
 
@@ -70,7 +72,9 @@ def test_every_command_timer_and_read_has_a_worst_case():
 
 
 def test_work_is_bounded_and_grows_linearly():
-    assert faults([name for name in run.names() if name not in NOT_LINEAR]) == []
+    assert faults([name for name in run.names() if name not in {*NOT_LINEAR, *IDLE_WHEN_SMALL}]) == []
+    assert faults(IDLE_WHEN_SMALL, (FOURFOLD, SIXTEENFOLD)) == []
+    assert faults(sorted(NOT_LINEAR), factor=4) == []
 
 
 def test_a_planted_multiplying_loop_is_found(monkeypatch):
