@@ -119,7 +119,7 @@ PRODUCT = [
         "cancelling-skips-waitlist",
         "the waitlist",
         "what is given back can be sniped",
-        "cancelling offers in its entry, `cancelling.give_up`",
+        "cancelling offers in its entry, `cancellation.cancel_and_free`",
         "it does not",
         InWorld(busy, patch=promised.cancelling_skips_waitlist),
         "waits for what is free",

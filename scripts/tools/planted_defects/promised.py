@@ -266,7 +266,7 @@ def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None
 
 def cancelling_skips_waitlist(patch: pytest.MonkeyPatch) -> None:
     """What is given back is for whoever comes next."""
-    patch.setattr(cancellation, "offer", lambda *_: None)
+    patch.setattr(cancellation, "_serve_waiters", lambda *_: None)
 
 
 def changes_skip_waitlist(patch: pytest.MonkeyPatch) -> None:
