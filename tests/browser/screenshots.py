@@ -1,6 +1,6 @@
 """Behind `scripts/screenshots`: the pictures of the user's guide, taken from a real cluster in a real browser.
 
-A cluster of three processes, `world` in it, and each screen as a visitor or the administrator sees it: light and dark, on a desktop and on a
+Three processes with `world` or the demo in them, and each screen as a visitor or the administrator sees it: light and dark, on a desktop and on a
 phone, in Russian and in English. The pictures are small (WebP) and stand in docs/pictures, named <screen>.<language>[.dark|.phone].webp.
 Their dates follow the day on which they are taken.
 """
@@ -25,7 +25,7 @@ from PIL import Image
 from playwright.async_api import Browser, Page, StorageState, async_playwright, expect
 
 from deskraft.demo import SAMPLE
-from deskraft.demo_world import furnish
+from deskraft.demo_world import CLOSED_AFTER_DAYS, furnish
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
@@ -34,9 +34,9 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
-from tests.browser.booking import date_of, day_after, set_hours, tile
+from tests.browser.booking import date_of, day_after, set_hours
 from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, log_in
-from tests.browser.people import PASSWORD
+from tests.browser.people import PASSWORD, Person
 from tests.browser.world import CLUSTER, World
 
 PICTURES = ROOT / "docs" / "pictures"
@@ -45,6 +45,7 @@ MOST_BYTES = 1_500_000  # of all pictures together
 WAIT_MS = 20_000
 LINES_MS = 180_000
 PAUSE_SECONDS = 0.08
+NAMES = {"masha": "Masha Orlova", "oleg": "Oleg Titov", "ivan": "Ivan Sorokin", "ada": "Ada Lind"}
 
 
 class Shot(NamedTuple):
@@ -63,39 +64,62 @@ class Shot(NamedTuple):
         return ".".join(part for part in (self.name, self.language, self.kind, "webp") if part)
 
 
+async def make_room(page: Page) -> None:
+    """A desktop's window is high enough for the whole plan."""
+    if page.viewport_size == VIEWPORTS["desktop"]:
+        await page.set_viewport_size({"width": 1280, "height": 1000})
+
+
+async def show_plan(page: Page) -> None:
+    """The plan at the busiest hours."""
+    await set_hours(page, "10:00", "14:00")
+    await page.set_viewport_size({"width": 1280, "height": 900})
+
+
 async def choose(page: Page) -> None:
-    """Two hours of the evening and a desk are chosen."""
-    await set_hours(page, "19:00", "21:00")
-    await tile(page, "A2").click()
-    await expect(page.locator(".book-bar")).to_contain_text("A2 · 19:00–21:00")
+    """Two hours and a desk are chosen."""
+    await make_room(page)
+    await set_hours(page, "12:00", "14:00")
+    await page.locator(".book-tile[data-state=free]").first.click()
+    await expect(page.locator(".book-bar")).to_contain_text("12:00–14:00")
+    await page.evaluate("scrollTo(0, 0)")
 
 
 def shots(world: World) -> list[Shot]:
-    """All pictures, in the order in which they are taken."""
-    tomorrow, next_day = (f"book?space=loft&date={date_of(world.at(days, 12))}" for days in (0, 1))
+    """The pictures of `world`, in the order in which they are taken."""
     found = []
     for language in ("ru", "en"):
         found += [
-            Shot("book", tomorrow, language, prepare=choose),
-            Shot("book", tomorrow, language, "phone", prepare=choose),
             Shot("mine", "mine", language),
             Shot("history", "history", language),
             Shot("account", "account", language),
             Shot("desk", f"desk?date={date_of(world.at(0, 12))}", language, admin=True),
-            Shot("admin-plan", "admin/space?id=loft&tab=plan", language, admin=True),
-            Shot(
-                "admin-reports",
-                f"admin/reports?from={date_of(world.at(0, 12))}&to={date_of(world.at(6, 12))}",
-                language,
-                admin=True,
-            ),
         ]
     return [
         *found,
-        Shot("book", next_day, "ru", "dark", prepare=choose),
         Shot("mine", "mine", "ru", "phone"),
         Shot("admin-people", "admin/people", "en", admin=True),
     ]
+
+
+def demo_shots() -> list[Shot]:
+    """The pictures that need a floor drawing or a history: the demo's office on a working day."""
+    dates = (date_of(day_after(days)) for days in range(1, 10))
+    closed = date_of(day_after(CLOSED_AFTER_DAYS))
+    busy = next(each for each in dates if date.fromisoformat(each).weekday() in {1, 2} and each != closed)
+    day = f"book?space=hq&date={busy}"
+    found = [
+        Shot("demo", day, "en", admin=True, prepare=show_plan),
+        Shot("book", day, "ru", "dark", prepare=choose),
+    ]
+    for language in ("ru", "en"):
+        found += [
+            Shot("book", day, language, prepare=choose),
+            Shot("book", day, language, "phone", prepare=choose),
+            Shot("admin-plan", "admin/space?id=hq&tab=plan", language, admin=True, prepare=make_room),
+            Shot("admin-reports", "admin/reports", language, admin=True),
+        ]
+    return found
 
 
 CLUSTER_SHOTS = (
@@ -158,9 +182,28 @@ async def take(page: Page, shot: Shot, folder: Path) -> int:
     return file.stat().st_size
 
 
+async def visit(visitors: Visitors, shot: Shot, folder: Path) -> int:
+    """Take one picture on a page of its own; its size."""
+    page = await visitors.page(shot)
+    await go(page, shot)
+    if shot.prepare is not None:
+        await shot.prepare(page)
+    size = await take(page, shot, folder)
+    await page.context.close()
+    return size
+
+
+async def name_people(admin: Person) -> None:
+    """Give the people of `NAMES` their full names."""
+    for each in (await admin.call("GET", "/api/v1/admin/users"))["items"]:
+        if name := NAMES.get(each["login"]):
+            await admin.call("PUT", f"/api/v1/admin/users/{each['id']}/display-name", {"display_name": name})
+
+
 async def take_all(browser: Browser, cluster: ProcessCluster, folder: Path) -> int:
-    """All pictures; the size of all together."""
+    """The pictures of `world` and of its cluster; the size of all together."""
     world = await World.made(cluster)
+    await name_people(world.admin)
     leader = await cluster.wait_for_leader()
     serving = next(node for node in cluster if node is not leader)
     visitors = Visitors(browser, serving.url)
@@ -169,12 +212,7 @@ async def take_all(browser: Browser, cluster: ProcessCluster, folder: Path) -> i
     for shot in sorted(shots(world), key=lambda each: each.language, reverse=True):
         if shot.language != spoken:
             await world.speak(spoken := shot.language)
-        page = await visitors.page(shot)
-        await go(page, shot)
-        if shot.prepare is not None:
-            await shot.prepare(page)
-        size += await take(page, shot, folder)
-        await page.context.close()
+        size += await visit(visitors, shot, folder)
     return size + await take_cluster(visitors, cluster, leader, folder)
 
 
@@ -224,22 +262,16 @@ async def lively(cluster: ProcessCluster) -> AsyncIterator[None]:
 
 
 async def take_demo(browser: Browser, folder: Path) -> int:
-    """The README's picture: the sample office of the demo on a working day."""
+    """The pictures of the demo; the size of all together."""
     spaces = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))["bootstrap"]["spaces"]
-    dates = (date_of(day_after(days)) for days in range(1, 8))
-    tuesday = next(each for each in dates if date.fromisoformat(each).weekday() == 1)
-    shot = Shot("demo", f"book?space=hq&date={tuesday}", "en", admin=True)
     with tempfile.TemporaryDirectory(prefix="screenshots-") as name:
         async with running_cluster(Path(name), spaces=spaces, extra={"cluster": "demo"}) as cluster:
             await cluster.wait_for_leader()
             await furnish(cluster.urls, ADMIN_LOGIN, ADMIN_PASSWORD)
-            page = await Visitors(browser, cluster.urls[0]).page(shot)
-            await go(page, shot)
-            await set_hours(page, "10:00", "14:00")
-            await page.set_viewport_size({"width": 1280, "height": 900})
-            size = await take(page, shot, folder)
-            await page.context.close()
-    return size
+            await Person.registered(cluster, "masha")
+            await name_people(await Person.administrator(cluster))
+            visitors = Visitors(browser, cluster.urls[0])
+            return sum([await visit(visitors, shot, folder) for shot in demo_shots()])
 
 
 async def main(folder: Path) -> int:
