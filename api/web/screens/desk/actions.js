@@ -30,7 +30,7 @@ export const nameOf = ({ user, guest }) => user?.display_name || user?.login || 
 export const isTaking = (item) => isLive(item) || item.status === "completed";
 
 /** The seats that nobody holds between two instants, and that are in service. */
-export function seatsFree({ day, items }, from, to, but = null) {
+export function seatsFree({ day, items }, from, to, but = /** @type {any} */ (null)) {
   const meets = (begin, end) => begin < to && from < end;
   const rooms = new Set(day.space.seats.filter((seat) => seat.capacity).map(({ id }) => id));
   const gapMs = user().role === "admin" ? 0 : day.space.room_gap_minutes * 60_000;
