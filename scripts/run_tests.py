@@ -1,6 +1,6 @@
 """Behind `scripts/test`: the environment, then every check, each under its heading, then one line that counts them all.
 
-What is run here draws nothing by chance, so a commit that does not touch a thing cannot turn its tests red; fresh seeds are for `scripts/nightly`.
+All seeds are fixed, so a commit cannot fail tests of code that it does not touch; fresh seeds are for `scripts/nightly`.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ and runs every check: ruff (rules and format), mypy (strict), import-linter (the
 
 Two lanes run beside each other: tests that start members, one by one, and everything else, on the other cores.
 
-Nothing here is drawn by chance: two runs of one commit test the same. Fresh seeds, storms and mutants are for ./scripts/nightly.
+All seeds are fixed, so two runs of one commit test the same. Fresh seeds, storms and mutants are for ./scripts/nightly.
 
 The last line counts tests and checks. Exits 0 only when every one has passed."""
 

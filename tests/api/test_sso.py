@@ -259,7 +259,7 @@ async def test_the_command_line(
     assert "/corp/callback" in await run("sso set corp --first-login approve --secret-env SECRET")
     assert node.replica.state.sso.providers["corp"].admin_group == "root"
     idp.claims["sub"] = "s-bob"
-    assert "administrator has to let you in" in await run("login --sso", 1)
+    assert "administrator has to approve your account" in await run("login --sso", 1)
     (waiting,) = node.replica.state.sso.applicants.values()
     assert waiting.id in await run("sso show")
     await run(f"sso approve {waiting.id} bob")
