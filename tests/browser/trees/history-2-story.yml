@@ -63,18 +63,18 @@
           - listitem:
             - strong: Cancelled
             - text: 22 Nov 2026, 15:00 · you
-  - region "Bookings in your calendar":
-    - heading "Bookings in your calendar" [level=2]
-    - paragraph: "Create a secret address and add it to the calendar on your phone or computer (“subscribe by link”): the bookings will show up there. Anyone who has the address can see them, so keep it to yourself."
-    - paragraph: Google looks for changes every 12 to 24 hours, Outlook every few hours, Apple as you set it.
+  - region "Calendar subscription":
+    - heading "Calendar subscription" [level=2]
+    - paragraph: Create a private link and subscribe to it in your calendar app to see bookings there. Anyone with the link can see them, so don’t share it.
+    - paragraph: Google refreshes every 12 to 24 hours, Outlook every few hours, and Apple as often as you choose.
     - list
-    - text: What it shows
-    - combobox "What it shows":
+    - text: Bookings to show
+    - combobox "Bookings to show":
       - option "My bookings" [selected]
       - option "Коворкинг"
       - option "Berlin"
       - option "Kolkata"
       - option "Lord Howe"
       - option "New York"
-    - button "Create address"
+    - button "Create link"
 - status
