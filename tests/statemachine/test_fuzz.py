@@ -39,7 +39,9 @@ def test_the_corpus_has_every_command(fuzzer: Fuzzer) -> None:
     assert not missing, "add their tests: python -m tests.statemachine.outcomes --record FILE"
 
 
-@pytest.mark.parametrize("count", [500, pytest.param(8_000, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize(
+    "count", [500, pytest.param(8_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
+)
 def test_no_command_raises_or_spoils_a_snapshot(fuzzer: Fuzzer, count: int) -> None:
     fuzz(fuzzer, seed_of_run() * count, count)
 
