@@ -68,7 +68,7 @@ class Stage:
         """Every booking that was confirmed is there, and no other; and more can be made."""
         with self.client() as ada:
             if not self.booked:
-                ada.register("ada", PASSWORD)
+                ada.register("ada", PASSWORD, invitation=self._invitation())
             ada.login("ada", PASSWORD)
             found = [booking.id for booking in ada.history()]
             expect(
@@ -78,6 +78,14 @@ class Stage:
             for _ in range(count):
                 self._day += timedelta(days=1)
                 self.booked.append(ada.book_local("A1", self._day.isoformat(), "10:00").id)
+
+    def _invitation(self) -> str:
+        """The code of a new one: the runbook's cluster admits nobody without it."""
+        with self.client() as admin:
+            admin.login("admin", self.admin_password)
+            code = admin.people.invite().code
+        assert code is not None
+        return code
 
     def voters(self) -> list[int]:
         """The hosts of the voting members."""
