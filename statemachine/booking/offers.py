@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking import decision, deprecated, policies
 from deskraft.statemachine.booking.bookings.alternatives import find_alternatives
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat
+from deskraft.statemachine.booking.bookings.placement import end_of
 from deskraft.statemachine.booking.hidden_seats import hiding_zone
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.limits import MAX_ALTERNATIVES_TRIED
@@ -51,8 +52,15 @@ def alternatives_to(
             return False
         context.work += DECISION_WORK
         other = replace(want, seat_id=seat_id, start_cell=start_cell)
+        if is_room and any(_overlap(other, each) for each in beside):  # `decide` would not look at the gap
+            return False
         return not decision.decide(
             tables, context, actor_id, other, for_user_id, leaving=leaving, beside=beside
         )
 
     return find_alternatives(tables.occupancy, want, tables.now_ms, may, MAX_ALTERNATIVES_TRIED)
+
+
+def _overlap(one: BookSeat, other: BookSeat) -> bool:
+    is_same_seat = (one.space_id, one.seat_id) == (other.space_id, other.seat_id)
+    return is_same_seat and one.start_cell < end_of(other) and other.start_cell < end_of(one)

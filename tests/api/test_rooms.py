@@ -129,6 +129,16 @@ async def test_the_gap_keeps_bookings_of_a_room_apart(office):
     )
 
 
+async def test_a_basket_is_offered_no_time_in_a_gap(office):
+    await office.set(room_gap_minutes=15)
+    await office.book("A1", 10)
+    items = [{"space_id": "hq", "seat_id": "A1", "starts_at": at(10), "slots": slots} for slots in (1, 2)]
+    answer = await office.node.post(f"{BOOKINGS}/basket", {"items": items}, office.bob)
+    refused = await expect_problem(answer, 409, "seat-taken")
+    offered = {(each["seat_id"], each["starts_at"]) for each in refused["items"][0]["alternatives"]}
+    assert ("A1", at(8)) in offered and ("A1", at(11)) not in offered
+
+
 async def row_of(office, seat_id, day=1):
     page = await office.get(f"/api/v1/spaces/hq/availability?date=2026-12-{day:02}", office.bob)
     return page, next(each for each in page["seats"] if each["id"] == seat_id)
