@@ -11,7 +11,8 @@ const PATIENCE_MS = 4_000; // with a node that hangs
 const FILE = /\/web\/[0-9a-f]{24}[\w./-]+/g;
 const ON_DEMAND = /\/locales\/|\/admin\.js$/;
 
-const filesOf = (text) => text.match(FILE) ?? [];
+// Each once: `Cache.addAll` rejects a list that repeats one, and a preloaded script is named twice.
+const filesOf = (text) => [...new Set(text.match(FILE))];
 
 /** Keep a page with its files. Those of the one before stay for whoever has it open; a dictionary is kept when it is used. */
 async function keep(answer) {
