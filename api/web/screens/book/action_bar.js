@@ -8,6 +8,7 @@ import { user } from "../../lib/session.js";
 import { isApproved } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
+import { isLow } from "./desk_list.js";
 import { reasonOf, whenOf } from "./labels.js";
 
 // How often: once or some weeks, some working days, some months (requests.js makes the rules of them).
@@ -32,10 +33,15 @@ export class ActionBar {
     });
   }
 
-  /** Keep toasts above the bar; returns the function that stops it. */
+  /** Keep toasts above the bar, and in a low window the selection too; returns the function that stops it. */
   start() {
     const { style } = byId("toasts");
-    const size = new ResizeObserver(() => style.setProperty("--book-bar", `${this.node.offsetHeight}px`));
+    const size = new ResizeObserver(() => {
+      style.setProperty("--book-bar", `${this.node.offsetHeight}px`);
+      // The bar may arrive after the press, and only then can the page scroll far enough.
+      const { selection, stage } = this.screen;
+      if (this.mode === "choice" && selection.cells && isLow()) stage.reveal(selection.cells);
+    });
     size.observe(this.node);
     return () => {
       size.disconnect();
