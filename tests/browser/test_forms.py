@@ -17,7 +17,7 @@ __all__ = ["page"]
 HQ = "/api/v1/admin/spaces/hq"
 UI = """async () => {
     const address = (path) => new URL(path, document.getElementById("app").src).href;
-    window.ui = await import(address("lib/ui.js"));
+    window.ui = { ...(await import(address("lib/ui.js"))), ...(await import(address("lib/dialog.js"))) };
     window.open_ = () => ui.dialog({
         title: "Vera",
         content: document.createElement("p"),

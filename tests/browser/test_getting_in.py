@@ -27,7 +27,7 @@ async def test_an_administrator_closes_the_door_and_invites_somebody(node: Node,
     await page.get_by_role("button", name="Invite", exact=True).click()
     await page.get_by_role("dialog").get_by_role("button", name="Invite", exact=True).click()
     link = await page.get_by_role("dialog").locator("input.secret").input_value()
-    await page.get_by_role("dialog").get_by_role("button", name="saved").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Done").click()
     await expect(page.locator("[data-invitation]")).to_have_count(1)
     await assert_accessible(page)
 

@@ -282,4 +282,4 @@ async def test_a_link_from_another_site_finds_the_session(
     await page.goto(f"{first.url.replace('127.0.0.1', ANOTHER_MACHINE)}/livez")
     await page.evaluate("(url) => { setTimeout(() => location.assign(url)); }", second.url)
     await expect(page.locator("#who")).to_have_text("ada-of-links")
-    await expect(page.locator("link[as=fetch]")).to_have_count(2)
+    await expect(page.locator("link[as=fetch][href^='/api/']")).to_have_count(2)
