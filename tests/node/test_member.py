@@ -105,6 +105,15 @@ class Trio:
 
         await until(same, "the same entry and digest on all members")
 
+    async def final_digest(self) -> str:
+        """The digest once the leader has nothing left to write: it raises the rules version on a timer of its own."""
+        await until(
+            lambda: all(member.state.version == VERSION for member in self.members.values()),
+            "the newest rules version",
+        )
+        await self.equal()
+        return self.members["n1"].status().digest
+
     def users(self, node_id: str) -> set[str]:
         return set(self.members[node_id].state.accounts.users)
 
@@ -248,9 +257,7 @@ async def test_a_restart_keeps_everything(trio: Trio) -> None:
     await trio.born()
     for number in range(30):
         assert (await trio.execute("n1", register(f"user{number}"))).ok
-    await until(lambda: trio.members["n1"].state.version == VERSION, "the version does not rise")
-    await trio.equal()
-    digest, term = trio.members["n1"].status().digest, trio.members["n1"].status().term
+    digest, term = await trio.final_digest(), trio.members["n1"].status().term
     await trio.stop()
     await trio.start()
     await until(trio.leader, "a leader")
@@ -360,8 +367,7 @@ async def test_snapshots_are_written_and_old_files_go(snapshotting: Trio) -> Non
             )
 
         await until(dropped, "old files gone")
-    await trio.equal()
-    digest = trio.members["n1"].status().digest
+    digest = await trio.final_digest()
     await trio.stop()
     await trio.start()
     await trio.members["n2"].read_index(10.0)
