@@ -82,12 +82,21 @@ def shrink(monkeypatch, work):
     monkeypatch.setattr(waitlist_refit, "MAX_REFITTED_AT_ONCE", 10)
 
 
+def budgets(seed):
+    """The seed's own budget, then the smaller ones: a quiet seed may defer too little under a large budget."""
+    return (40, 150, 400)[seed % 3 :: -1]
+
+
 SEEDS = [0, 1, 2, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(3, 30))]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_member_restored_in_the_middle_of_deferred_work_decides_alike(monkeypatch, seed):
-    shrink(monkeypatch, (40, 150, 400)[seed % 3])
+    assert any(deferrals_with_a_twin(monkeypatch, seed, work) > 10 for work in budgets(seed))
+
+
+def deferrals_with_a_twin(monkeypatch, seed, work):
+    shrink(monkeypatch, work)
     twins, seen = [], Counter()
 
     def mirror(crowd, payload):
@@ -109,13 +118,18 @@ def test_a_member_restored_in_the_middle_of_deferred_work_decides_alike(monkeypa
     crowd = Crowd(seed, VERSION, mirror)
     for _ in range(400):
         crowd.step()
-    assert seen["deferred"] > 10
+    return seen["deferred"]
 
 
 @pytest.mark.parametrize("policies_on", [False, True])
 @pytest.mark.parametrize("seed", SEEDS)
 def test_nobody_is_passed_over_and_in_the_end_nobody_waits_for_a_free_seat(monkeypatch, seed, policies_on):
-    shrink(monkeypatch, (40, 150, 400)[seed % 3])
+    assert any(deferrals_in_turn(monkeypatch, seed, policies_on, work) for work in budgets(seed))
+
+
+def deferrals_in_turn(monkeypatch, seed, policies_on, work):
+    monkeypatch.undo()
+    shrink(monkeypatch, work)
     crowd = Crowd(seed, VERSION, policies=policies_on)
     state, claim, book = crowd.state, placement.claim, promotion._book
 
@@ -144,7 +158,7 @@ def test_nobody_is_passed_over_and_in_the_end_nobody_waits_for_a_free_seat(monke
             for waiter in state.waitlist.by_id.values():
                 seats = state.spaces.by_id[waiter.want.space_id].seats
                 assert not any(could_have(state, waiter, seat.id) for seat in seats), waiter
-    assert deferred
+    return deferred
 
 
 # --- under the real budget ------------------------------------------------------------------------------------
