@@ -43,7 +43,10 @@ async def test_another_password_ends_the_other_sessions(
     await expect(old).to_have_attribute("autocomplete", "current-password")
     await expect(new).to_have_attribute("autocomplete", "new-password")
     await old.fill(PASSWORD)
+    warns = "!dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    assert not await page.evaluate(warns), "a password manager fills in the current password unasked"
     await new.fill("password123")
+    assert await page.evaluate(warns)
     await page.get_by_role("button", name=change).click()
     await expect(page.locator(".card.password").get_by_role("alert")).to_contain_text(common)
     await new.fill("a longer pass phrase")
@@ -58,6 +61,7 @@ async def test_another_password_ends_the_other_sessions(
     await page.get_by_role("button", name=change).click()
     await expect(page.locator("[data-session]")).to_have_count(1)
     await expect(old).to_have_value("")
+    assert not await page.evaluate(warns)
     await expect_problem(await node.get(ME, alice), 401, "unauthenticated")
     await node.tokens("alice", "a longer pass phrase")
 

@@ -98,6 +98,9 @@ async def test_a_booking_is_moved_and_moved_back(
     await page.keyboard.press("Space")
     await expect(dialog).to_contain_text("New: Desk A3")
     await assert_accessible(page)
+    await page.keyboard.press("Escape")
+    await page.get_by_role("button", name="Keep editing").click()
+    await expect(dialog).to_have_count(1)
 
     await booked(node, bob, "A3", TUESDAY, 13)
     await dialog.get_by_role("button", name="Move", exact=True).click()

@@ -7,6 +7,7 @@ import { clear, el } from "../../lib/dom.js";
 import { say } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
+import { guard } from "../../lib/unsaved.js";
 
 const MIN_CHARACTERS = 8;
 const MAX_CHARACTERS = 128;
@@ -80,6 +81,7 @@ export function passwordCard(onChanged) {
     notice,
     el("div", { class: "acts" }, change),
   );
+  guard(form, () => fresh.value() !== ""); // a password manager may fill in the current one unasked
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     busy(change, async () => {

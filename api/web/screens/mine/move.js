@@ -14,6 +14,7 @@ import { user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
+import { guard } from "../../lib/unsaved.js";
 import { TIME_LIMITS } from "../book/day.js";
 import { statesFor, suits } from "../book/moving.js";
 import { costLine, isWithin, unpayableSeats } from "../passes/cost.js";
@@ -95,6 +96,7 @@ export function openMove(booking, done, series = null) {
   });
   form.confirm = opened.querySelector("footer .main");
   form.confirm.disabled = true;
+  guard(content, () => !form.confirm.disabled);
   loadDay(form);
 }
 
