@@ -73,7 +73,7 @@ def _firewall(stage: Stage) -> None:
 
 def _open_files(stage: Stage) -> None:
     _restart_n2_with(stage, "LimitNOFILE=1024")
-    expect("1024 files" in stage.findings(), "the doctor overlooks the limit")
+    expect("open files is 1024" in stage.findings(), "the doctor overlooks the limit")
     stage.play()
 
 
