@@ -7,8 +7,7 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
-from deskraft.api.booking.bookings.routes import OF_WHOM
-from deskraft.api.core.endpoint import Parameter
+from deskraft.api.core.endpoint import Parameter, id_parameter
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.spaces.spaces.availability import Wanted
 from deskraft.api.spaces.spaces.reader_limits import trial_place
@@ -35,15 +34,11 @@ def _flag(name: str, description: str) -> Parameter:
     return Parameter(name, description, {"type": "boolean", "default": False}, parse)
 
 
-def _id(name: str, description: str) -> Parameter:
-    return Parameter(name, description, OF_WHOM.schema, OF_WHOM.parse)
-
-
 FOR_WHAT = (
     _flag("here", "The running slot counts too. Book such a suggestion with `here`."),
-    _id("user_id", "Apply this user's limits. For staff and the user's deputies."),
+    id_parameter("user_id", "Apply this user's limits. For staff and the user's deputies."),
     _flag("guest", "Apply a guest's limits. For staff."),
-    _id("booking_id", "Other seats to which this booking can move."),
+    id_parameter("booking_id", "Other seats to which this booking can move."),
     _flag("explain", "When a rule forbids that time, answer with its refusal instead of an empty list."),
 )
 

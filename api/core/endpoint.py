@@ -188,6 +188,18 @@ def day_parameter(name: str, description: str, *, required: bool) -> Parameter:
     return Parameter(name, description, schema, parse, required=required)
 
 
+def id_parameter(name: str, description: str, *, required: bool = False) -> Parameter:
+    """A parameter that takes the id of a user, group, seat or booking."""
+
+    def parse(text: str) -> str:
+        if not 0 < len(text) <= MAX_NAME_CHARACTERS:
+            raise parameter_refusal(name, f"must be an id of 1 to {MAX_NAME_CHARACTERS} characters")
+        return text
+
+    schema = {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS}
+    return Parameter(name, description, schema, parse, required=required)
+
+
 def _parse_space(text: str) -> str:
     if not text or len(text) > MAX_NAME_CHARACTERS:
         raise parameter_refusal("space_id", "is not the id of a space")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from typing import Any
 
 import msgspec
@@ -24,6 +25,27 @@ WITH_BODY = [call for call in API_CALLS if call.body is not None]
 def operation(call: Endpoint) -> dict[str, Any]:
     found: dict[str, Any] = DOCUMENT["paths"][call.path][call.method.lower()]
     return found
+
+
+# Released before they had a check, so an overlong value is accepted and matches nothing.
+LENIENT = {
+    ("/api/v1/bookings", "user_id"),
+    ("/api/v1/events", "last_event_id"),
+    ("/api/v1/spaces/{space_id}/picture", "revision"),
+}
+
+
+def test_parameters_refuse_what_their_schemas_call_too_long_or_short() -> None:
+    accepted = set()
+    for call in API_CALLS:
+        for parameter in call.query:
+            schema = parameter.schema
+            wrong = ["0" * (schema["maxLength"] + 1)] if "maxLength" in schema else []
+            for text in [*wrong, ""] if schema.get("minLength") else wrong:
+                with suppress(problems.Refusal):
+                    parameter.parse(text)
+                    accepted.add((call.path, parameter.name))
+    assert accepted == LENIENT
 
 
 def test_a_validator_finds_nothing() -> None:

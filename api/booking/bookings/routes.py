@@ -35,6 +35,7 @@ from deskraft.api.core.endpoint import (
     WHEN,
     Parameter,
     choice,
+    id_parameter,
 )
 from deskraft.api.core.local_time import cell_of_instant, zone_of
 from deskraft.api.core.paging import next_link
@@ -93,11 +94,8 @@ OF_WHOM = Parameter(
     {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
     lambda text: text[: MAX_NAME_CHARACTERS + 1],  # a longer one matches nothing
 )
-OF_PERSON = Parameter(
-    OF_WHOM.name,
-    "List this user's instead of mine. For their deputies; staff gets those in its spaces.",
-    {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS},
-    lambda text: text[: MAX_NAME_CHARACTERS + 1],
+OF_PERSON = id_parameter(
+    OF_WHOM.name, "List this user's instead of mine. For their deputies; staff gets those in its spaces."
 )
 ROLE = choice(
     "role", ("owner", "attendee"), "Only my own bookings, or only the meetings that I am invited to."

@@ -15,11 +15,10 @@ from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for
 from deskraft.api.booking.bookings.resolve import LocalDate
-from deskraft.api.booking.bookings.routes import OF_WHOM
 from deskraft.api.booking.passes.amounts import lot_of, stored_amount
 from deskraft.api.booking.passes.views import accounts_of, balance_view, ledger_page, line_view, passes_of
 from deskraft.api.core.bodies import Body, Name
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter
+from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter, id_parameter
 from deskraft.api.core.local_time import cell_of_instant, parse_date
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.paging import cursor_position, next_link
@@ -68,10 +67,6 @@ class GrantBody(Body, frozen=True, omit_defaults=True):
     reason: Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="The holder sees it.")] = ""
 
 
-def _id(name: str, description: str, *, required: bool = False) -> Parameter:
-    return Parameter(name, description, OF_WHOM.schema, str, required)
-
-
 def _parse_start(text: str) -> int:
     try:
         instant = datetime.fromisoformat(text)
@@ -88,9 +83,12 @@ def _parse_slots(text: str) -> int:
     return int(text)
 
 
-_HOLDER = _id("user_id", "Of this person, with their groups."), _id("group_id", "Of this group.")
+_HOLDER = (
+    id_parameter("user_id", "Of this person, with their groups."),
+    id_parameter("group_id", "Of this group."),
+)
 _PLACE = (
-    _id("seat_id", "The seat.", required=True),
+    id_parameter("seat_id", "The seat.", required=True),
     Parameter("starts_at", "The start.", {"type": "string", "format": "date-time"}, _parse_start, True),
     Parameter(
         "slots",
@@ -98,8 +96,8 @@ _PLACE = (
         {"type": "integer", "minimum": 1},
         _parse_slots,
     ),
-    _id("user_id", "For this person, for staff and their deputies."),
-    _id("booking_id", "As the new place of this booking."),
+    id_parameter("user_id", "For this person, for staff and their deputies."),
+    id_parameter("booking_id", "As the new place of this booking."),
 )
 
 CALLS = Routes()
