@@ -18,11 +18,12 @@ def start_obstacle(config: Config, node_id: str, data_dir: Path) -> str:
     existing = next(each for each in (data_dir, *data_dir.parents) if os.path.lexists(each))
     if not existing.is_dir() or not os.access(existing, os.R_OK | os.W_OK | os.X_OK):
         return f"cannot write to {data_dir}: {existing} is not a writable folder"
-    is_used = existing == data_dir and not is_new(ReadOnlyDisk(data_dir))
+    # No lock: the node is often running, and one that is starting must not be kept out.
+    is_used = existing == data_dir and not is_new(ReadOnlyDisk(data_dir, lock=False))
     if is_used:
         try:
-            owner = owner_of(ReadOnlyDisk(data_dir))
-        except StorageError as error:
+            owner = owner_of(ReadOnlyDisk(data_dir, lock=False))
+        except (StorageError, OSError) as error:
             return f"{data_dir}: {error}"
         if (owner.cluster, owner.node_id) != (config.cluster, node_id):
             return f"{data_dir} belongs to member {owner.node_id} of cluster {owner.cluster}, not to {node_id} of {config.cluster}"

@@ -20,13 +20,18 @@ from deskraft.node.storage.disk import File
 
 
 class ReadOnlyDisk:
-    """A `node.storage.disk.Disk` of which only the reading half exists. A context manager; raises StorageError when a member runs there."""
+    """A `node.storage.disk.Disk` of which only the reading half exists. A context manager; raises StorageError when a member runs there.
 
-    def __init__(self, path: Path) -> None:
+    With `lock=False` a member may run there, so read only files that are replaced atomically.
+    """
+
+    def __init__(self, path: Path, *, lock: bool = True) -> None:
         if not path.is_dir():
             raise StorageError(f"{path} is not a folder")
         self._path = path
         self._lock: int | None = None
+        if not lock:
+            return
         try:
             self._lock = os.open(path / "lock", os.O_RDONLY | os.O_CLOEXEC)
             fcntl.flock(self._lock, fcntl.LOCK_SH | fcntl.LOCK_NB)

@@ -52,3 +52,12 @@ async def test_a_dead_node_is_found_and_no_secret_is_packed(tmp_path: Path) -> N
         code, said = await deskraft(cluster, "cluster", "doctor", home=home)
         assert code == 1 and said.startswith("FAULT  there is no majority: of 3 voters, n2 and n3"), said
         assert "deskraft cluster recover" in said
+
+
+async def test_the_check_before_a_restart_works_beside_the_running_node(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        check = cluster["n1"].refuses_to_start
+        status, said = await check("--check")
+        assert status == 0 and "are right for n1" in said, said
+        status, said = await check("--check", "--data-dir", str(cluster["n2"].data_dir))
+        assert status == 2 and "belongs to member n2" in said, said
