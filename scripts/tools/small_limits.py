@@ -86,7 +86,20 @@ def limited(sizes: Mapping[str, float]) -> Iterator[None]:
                 if other.startswith(ROOMS) and vars(loaded).get(name) is value:
                     before.append((vars(loaded), name, value))
                     vars(loaded)[name] = size
+        _clear_caches(sizes)
         yield
     finally:
         for names, name, value in before:
             names[name] = value
+        _clear_caches(sizes)
+
+
+def _clear_caches(sizes: Mapping[str, float]) -> None:
+    """The rules cache pure functions, which are pure only while the limits stay the same."""
+    if not sizes:
+        return
+    for name, module in list(sys.modules.items()):
+        if name.startswith("deskraft.statemachine.booking."):
+            for value in vars(module).values():
+                if hasattr(value, "cache_clear"):
+                    value.cache_clear()

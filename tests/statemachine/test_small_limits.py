@@ -10,6 +10,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine import upkeep as timers
 from deskraft.statemachine.state import State
 from scripts.tools.model import judges
+from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences
 from scripts.tools.model.logs import Batch, encoded, logs
 from scripts.tools.small_limits import PIECES, SIZES, limited
@@ -63,3 +64,10 @@ def test_constants_are_changed_wherever_they_were_imported() -> None:
     with limited({"deskraft.statemachine.limits.MAX_DUE_PER_ENTRY": 2}):
         assert (limits.MAX_DUE_PER_ENTRY, vars(timers)["MAX_DUE_PER_ENTRY"]) == (2, 2)
     assert (limits.MAX_DUE_PER_ENTRY, vars(timers)["MAX_DUE_PER_ENTRY"]) == (kept, kept)
+
+
+def test_cached_answers_do_not_outlive_a_changed_limit() -> None:
+    assert World().book().ok
+    with limited({"deskraft.statemachine.limits.MAX_BOOKING_CELLS": 1}):
+        assert World().book().code == "off-grid"
+    assert World().book().ok
