@@ -226,7 +226,7 @@ def test_a_workbook_may_not_unpack_to_any_size():
     assert refusal(out.getvalue()) == (1, "workbook-too-large")
 
 
-@settings(max_examples=300, derandomize=True, deadline=None)
+@settings(max_examples=300, deadline=None)
 @given(st.lists(st.text("=+-@,;\t\r\n\"' a", max_size=6), min_size=2, max_size=3), st.sampled_from(",;"))
 def test_no_cell_is_a_formula_under_any_separator(texts, written_with):
     out = io.StringIO()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 from collections.abc import Callable
+from random import Random
 from typing import Any
 
 import pytest
@@ -129,10 +130,8 @@ def test_a_planted_bug_is_found(
         except KeyError:  # a row that is not there any more
             return True
 
-    search = settings(
-        max_examples=400, deadline=None, phases=[Phase.generate], database=None, derandomize=True
-    )
-    assert find(logs(), parted, settings=search)
+    search = settings(max_examples=400, deadline=None, phases=[Phase.generate], database=None)
+    assert find(logs(), parted, settings=search, random=Random(0))  # the same search in the nightly run
 
 
 def test_a_view_that_is_abandoned_costs_nothing() -> None:
