@@ -5,4 +5,5 @@ from __future__ import annotations
 RELEASED: dict[int, str] = {
     1: "f09ff4be746eb716",
     2: "d41e427801474715",
+    3: "c62186adf46f98d4",
 }
