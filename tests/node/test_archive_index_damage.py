@@ -67,9 +67,7 @@ def wrong_answers(disk: RealDisk, flips: int) -> int:
     return wrong
 
 
-@pytest.mark.parametrize(
-    "flips", [300, pytest.param(10_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
-)
+@pytest.mark.parametrize("flips", [300, pytest.param(10_000, marks=pytest.mark.nightly)])
 def test_no_flipped_bit_fails_a_start_or_changes_an_answer(disk: RealDisk, flips: int) -> None:
     assert wrong_answers(disk, flips) == 0
 
