@@ -20,7 +20,7 @@ from typing import Any, get_args, get_type_hints
 from msgspec import Struct, msgpack
 
 MIN_VERSION = 1
-VERSION = 3
+VERSION = 4
 VERSIONS = range(MIN_VERSION, VERSION + 1)  # those that this program can run
 
 # By the name of a command, another record, a table or a word: the version that it came with. A new field stands here as "CheckIn.note"; it counts
