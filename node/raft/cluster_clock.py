@@ -6,6 +6,10 @@ from its own *monotonic* clock, so a local clock jump does not affect the estima
 recent heartbeats counts, because delay only makes a peer's clock seem behind. Samples far from the newest are
 ignored, so a corrected clock counts from its next heartbeat.
 
+After a pause of this process or of a link, old heartbeats arrive in a burst, and each makes the peer's clock seem
+behind by its age. So a sample that falls behind the previous one is ignored, unless the peer's clock has visibly
+gone back, or the new offset stays the same for `STEADY_SECONDS`. The offsets in a backlog rise as it drains.
+
 If a majority of the clocks is wrong, log time follows them: that is indistinguishable from a long shutdown.
 An implausible jump (`leap_days`) is refused, and the leader stamps nothing until the clocks are corrected.
 """
@@ -17,7 +21,8 @@ from collections.abc import Callable, Collection
 
 SAMPLES = 8
 FRESH_SECONDS = 3.0
-LATENESS_MS = 1_000  # a longer delay looks the same as a clock that was set back
+LATENESS_MS = 1_000  # offsets that differ by less are the same clock with another delay
+STEADY_SECONDS = 1.0  # how long a lower offset must last before it is believed
 TOLERATED_SKEW_MS = 5_000  # further than that from the median of a majority: refuse to lead
 
 
@@ -47,6 +52,9 @@ class ClusterClock:
         self._monotonic = monotonic
         self._wall_ms = wall_ms
         self._offsets: dict[str, deque[tuple[float, float]]] = {}
+        self._unconfirmed: dict[
+            str, tuple[float, float]
+        ] = {}  # by peer: when a lower offset began, and that offset
         self.count(voter_ids)
 
     def count(self, voter_ids: Collection[str]) -> None:
@@ -58,8 +66,23 @@ class ClusterClock:
         """Record the wall clock in a peer's heartbeat."""
         now = self._monotonic()
         samples = self._offsets.setdefault(peer_id, deque(maxlen=SAMPLES))
-        samples.append((now, peer_wall_ms - now * 1000))
+        offset = peer_wall_ms - now * 1000
+        if samples and self._may_be_delayed(peer_id, now, offset):
+            return
+        self._unconfirmed.pop(peer_id, None)
+        samples.append((now, offset))
         self.refresh()
+
+    def _may_be_delayed(self, peer_id: str, now: float, offset: float) -> bool:
+        """Whether a long delay explains this sample as well as a change of the peer's clock does."""
+        heard_at, previous = self._offsets[peer_id][-1]
+        if not LATENESS_MS <= previous - offset <= (now - heard_at) * 1000 + 1:
+            return False  # on time, or older than the previous heartbeat, which no delay explains
+        since, first = self._unconfirmed.setdefault(peer_id, (now, offset))
+        if abs(offset - first) >= LATENESS_MS:
+            self._unconfirmed[peer_id] = (now, offset)
+            return True
+        return now - since < STEADY_SECONDS
 
     def _known(self) -> list[float]:
         """Offsets of the voters' wall clocks from our monotonic one; our own when nothing else is known."""

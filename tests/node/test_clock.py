@@ -1,10 +1,10 @@
-"""How far wrong clocks may move log time, which never goes back."""
+"""The cluster's clock: how far wrong clocks may move log time, and what late heartbeats do to it."""
 
 from __future__ import annotations
 
 import pytest
 
-from deskraft.node.raft.cluster_clock import MAX_LEAP_DAYS, leap_days
+from deskraft.node.raft.cluster_clock import MAX_LEAP_DAYS, STEADY_SECONDS, ClusterClock, leap_days
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
 from scripts.tools.members.virtual import EPOCH_MS
 
@@ -55,3 +55,59 @@ def test_machines_without_a_clock_of_their_own_may_begin_in_1970() -> None:
     assert leap_days(1_000, EPOCH_MS) == 0
     assert leap_days(0, EPOCH_MS) == 0
     assert leap_days(EPOCH_MS, EPOCH_MS + (MAX_LEAP_DAYS + 1) * DAY_MS) == MAX_LEAP_DAYS + 1
+
+
+class Listener:
+    """The clock of n1, which has heard n2 and n3 for a while. Its own wall clock is right."""
+
+    def __init__(self) -> None:
+        self.now = 0.0
+        self.clock = ClusterClock("n1", ("n1", "n2", "n3"), lambda: self.now, self.true_ms)
+        self.hear_for(2.0)
+
+    def true_ms(self) -> int:
+        return EPOCH_MS + round(self.now * 1000)
+
+    def hear(self, wall_ms: int) -> None:
+        self.clock.note("n2", wall_ms)
+        self.clock.note("n3", wall_ms)
+
+    def hear_for(self, seconds: float, ahead_ms: int = 0) -> None:
+        for _ in range(round(seconds / 0.2)):
+            self.now += 0.2
+            self.hear(self.true_ms() + ahead_ms)
+
+    @property
+    def error_ms(self) -> int:
+        return self.clock.now_ms() - self.true_ms()
+
+
+@pytest.mark.parametrize("pause_seconds", [2, 6, 16, 600])
+@pytest.mark.parametrize("drain_seconds", [0.0001, 0.05])
+def test_heartbeats_buffered_during_a_pause_do_not_set_the_clock_back(
+    pause_seconds: int, drain_seconds: float
+) -> None:
+    listener = Listener()
+    sent_ms = listener.true_ms()
+    listener.now += pause_seconds
+    while (sent_ms := sent_ms + 200) <= listener.true_ms():
+        listener.now += drain_seconds
+        listener.hear(sent_ms)
+        assert abs(listener.error_ms) <= 1_000
+        assert not listener.clock.is_outlier()
+    assert listener.clock.knows_majority()
+
+
+def test_a_clock_that_visibly_went_back_counts_at_once() -> None:
+    listener = Listener()
+    listener.hear_for(0.2, ahead_ms=-60_000)
+    assert listener.error_ms == pytest.approx(-60_000, abs=2)
+
+
+def test_a_clock_that_was_set_back_during_an_absence_counts_once_it_is_steady() -> None:
+    listener = Listener()
+    listener.now += 120
+    listener.hear_for(0.2, ahead_ms=-60_000)
+    assert listener.error_ms == pytest.approx(0, abs=2)
+    listener.hear_for(STEADY_SECONDS + 0.2, ahead_ms=-60_000)
+    assert listener.error_ms == pytest.approx(-60_000, abs=2)
