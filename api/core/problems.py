@@ -308,7 +308,9 @@ KINDS: dict[str, Kind] = {
         "It stays empty for `limit` minutes in between.",
     ),
     "too-many-meetings": Kind(
-        409, "No more people can be invited", "An attendee, or the cluster, has too many meetings."
+        409,
+        "No more people can be invited",
+        "The organiser, an attendee or the cluster has too many meetings; past and cancelled ones count for 30 days. Invite fewer people.",
     ),
     "too-close": Kind(
         409,

@@ -463,7 +463,7 @@ def _load_meeting(tables: Tables, meeting: Meeting) -> None:
     require(meeting.booking_id not in tables.meetings.by_booking, "a meeting twice")
     require(len(set(members)) == len(members), "an attendee twice")
     require(all(each in tables.accounts.users for each in members), "an attendee who is nobody")
-    tables.meetings.put(meeting)
+    tables.meetings.put(meeting, tables.bookings.by_id[meeting.booking_id].user_id)
 
 
 @_table("guests_forgotten", int, lambda tables, _: listed(tables.accounts.guests_forgotten))

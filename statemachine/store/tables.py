@@ -79,7 +79,7 @@ class Tables:
         self.assignments = self.occupancy.assignments
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
-        self.meetings = MeetingStore(self.timers)
+        self.meetings = MeetingStore(self.timers, self.accounts.standings)
         self.bookings = BookingStore(self.views, self.timers, self.changes, self.never_booked, self.meetings)
         self.archive = ArchiveStore()
         self.booking_positions = Positions()

@@ -6,7 +6,7 @@ import io
 import pytest
 
 from deskraft.api.spaces.imports import review
-from deskraft.statemachine.booking.rooms import importing
+from deskraft.statemachine.booking.rooms import quotas
 from tests.api.test_admin_spaces import good
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_import_jobs import request_seconds, run, small
@@ -88,7 +88,7 @@ async def test_a_wrong_list_refuses_the_table_and_a_desk_has_none(office, monkey
         "too-many-attendees"
     ]
     assert await codes(table('bob; "A"; "B"', seat="A1")) == ["over-capacity"]
-    monkeypatch.setattr(importing, "MAX_MEETINGS_PER_MEMBER", 1)
+    monkeypatch.setattr(quotas, "MAX_MEETINGS_PER_MEMBER", 1)
     assert await codes(table("bob", "bob")) == ["too-many-meetings"]
     assert await lists(office) == []
     assert [each["code"] for each in (await send(office, table("bob", seat="A2")))["warnings"]] == [

@@ -64,6 +64,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -376,6 +377,7 @@ def erase(
     scopes += [f"session:{session_id}" for session_id in tables.accounts.sessions_by_user.get(user.id, ())]
     revocation.revoke(tables, context, user.id, cause, "erased")
     tables.accounts.drop_standing(user.id)
+    _recount_meetings(tables, context, user.id)
     tables.accounts.put_own_limits(OwnLimits(user.id))
     tables.accounts.drop_choices(user.id, 0 if tables.version >= BOUNDED_VERSION else None)
     tables.accounts.services.pop(user.id, None)
@@ -519,6 +521,13 @@ def _stand(tables: Tables, context: ApplyContext, user_id: str, **changes: objec
         tables.accounts.put_standing(standing)
     else:
         tables.accounts.drop_standing(user_id)
+    _recount_meetings(tables, context, user_id)
+
+
+def _recount_meetings(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    changed = tables.meetings.note_standing(user_id)
+    if tables.version >= SHARES_VERSION:
+        context.work += changed // 2
 
 
 def _belonging_to_nobody(booking: Booking, revision: str) -> Booking:

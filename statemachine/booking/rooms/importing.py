@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections import Counter
 
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.rooms import notices
+from deskraft.statemachine.booking.rooms import notices, quotas
 from deskraft.statemachine.booking.rooms.limits import capacity_of
 from deskraft.statemachine.booking.rooms.model import Attendee, ImportedMeeting, Meeting
 from deskraft.statemachine.booking.rooms.rules import are_sound, may_attend
-from deskraft.statemachine.limits import MAX_ATTENDEES_IN_ALL, MAX_MEETINGS_PER_MEMBER
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -38,9 +37,8 @@ def admit(tables: Tables, meeting: ImportedMeeting, organiser_id: str, added: Co
     members = [each.user_id for each in meeting.invitees if each.user_id]
     if organiser_id in members or not all(may_attend(tables, each) for each in members):
         return "user-not-found"
-    lists = tables.meetings.by_member
-    if tables.meetings.attendees + added[""] + len(meeting.invitees) > MAX_ATTENDEES_IN_ALL or any(
-        len(lists.get(each, ())) + added[each] >= MAX_MEETINGS_PER_MEMBER for each in members
+    if not quotas.can_add_attendees(tables, None, added[""] + len(meeting.invitees)) or not all(
+        quotas.can_list_member(tables, None, user_id, added[user_id] + 1) for user_id in members
     ):
         return "too-many-meetings"
     added.update(members)

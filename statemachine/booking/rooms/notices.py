@@ -23,9 +23,11 @@ from deskraft.statemachine.limits import (
     ERASED_MEETINGS_PER_ENTRY,
     GUEST_KEPT_MS,
     MAX_ADDRESSES_PER_DAY,
+    MAX_GUEST_UPDATES_PER_DAY,
     ORPHANED_MEETING_KEPT_MS,
 )
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ATTENDEE_WORK = 2  # of storing one
@@ -48,8 +50,9 @@ def forget_at_ms(booking: Booking) -> int:
 def store(tables: Tables, context: ApplyContext, meeting: Meeting) -> None:
     """Store a meeting, and mark its organiser's views as changed."""
     context.work += ATTENDEE_WORK * len(meeting.attendees)
-    tables.meetings.put(meeting)
-    tables.changes.note(tables.bookings.by_id[meeting.booking_id].user_id)
+    organiser_id = tables.bookings.by_id[meeting.booking_id].user_id
+    tables.meetings.put(meeting, organiser_id)
+    tables.changes.note(organiser_id)
 
 
 def notify(
@@ -66,7 +69,7 @@ def notify(
         if not attendee.email or (notice == "cancelled" and not attendee.mailed):
             return attendee
         if notice != "cancelled" and not _count_mail(
-            tables, context, booking.space_id, sender_id, attendee.email, network
+            tables, context, booking, sender_id, attendee.email, network
         ):
             return replace(attendee, withheld=True)
         notice = notice if attendee.mailed else "invited"
@@ -78,16 +81,19 @@ def notify(
 
 
 def _count_mail(
-    tables: Tables, context: ApplyContext, space_id: str, sender_id: str, address: str, network: str
+    tables: Tables, context: ApplyContext, booking: Booking, sender_id: str, address: str, network: str
 ) -> bool:
     """Count a mail to a guest, unless it is not allowed. Staff invites for many, so it has no limit of its own."""
     context.work += MAIL_WORK
     now_ms = context.now_ms
-    limited = sender_id and not is_staff(tables, sender_id, space_id)
+    limited = sender_id and not is_staff(tables, sender_id, booking.space_id)
     sender = address_consent.mailbox_of(f"{sender_id}@") if limited else ""
+    limit = MAX_ADDRESSES_PER_DAY
+    if not sender_id and tables.version >= SHARES_VERSION:  # an update, which may add a row for each guest
+        sender, limit = address_consent.mailbox_of(f"{booking.user_id}@updates"), MAX_GUEST_UPDATES_PER_DAY
     if address_consent.obstacle(tables, "", address, network, now_ms) is not None:
         return False
-    if address_consent.spent_until_ms(tables, sender, MAX_ADDRESSES_PER_DAY, now_ms):
+    if address_consent.spent_until_ms(tables, sender, limit, now_ms):
         return False
     address_consent.count(tables, address, network, now_ms)
     address_consent.count_key(tables, sender, now_ms)

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import missing_place
@@ -18,7 +19,7 @@ from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.front_desk.rules import book_for
 from deskraft.statemachine.booking.hidden_seats import conceal
 from deskraft.statemachine.booking.policies import may_act_for
-from deskraft.statemachine.booking.rooms import notices
+from deskraft.statemachine.booking.rooms import notices, quotas
 from deskraft.statemachine.booking.rooms.limits import capacity_of
 from deskraft.statemachine.booking.rooms.model import (
     Attendee,
@@ -34,11 +35,9 @@ from deskraft.statemachine.booking.rooms.model import (
 from deskraft.statemachine.delivery.address_consent.rules import is_address
 from deskraft.statemachine.limits import (
     MAX_ATTENDEES,
-    MAX_ATTENDEES_IN_ALL,
     MAX_GUEST_CHARS,
     MAX_ID_CHARS,
     MAX_INVITED_AT_ONCE,
-    MAX_MEETINGS_PER_MEMBER,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -226,19 +225,18 @@ def _why_not_invited(
     context.work += 10 * len(invitees)
     known = _listed(meeting)
     new = [each for each in invitees if identity_of(each) not in known]
+    holder_id = organiser_id or GUEST
     for user_id in filter(None, (each.user_id for each in new)):
         if user_id == organiser_id:
             return "malformed"
         standing = accounts.standings.get(user_id)
         if not may_attend(tables, user_id) or (standing is not None and standing.blocked_at_ms):
             return "user-not-found"
-        if len(tables.meetings.by_member.get(user_id, ())) + lists > MAX_MEETINGS_PER_MEMBER:
+        if not quotas.can_list_member(tables, holder_id, user_id, lists):
             return "too-many-meetings"
-    return (
-        "too-many-meetings"
-        if new and tables.meetings.attendees + lists * len(new) > MAX_ATTENDEES_IN_ALL
-        else None
-    )
+    if new and not quotas.can_add_attendees(tables, holder_id, lists * len(new)):
+        return "too-many-meetings"
+    return None
 
 
 def invite(

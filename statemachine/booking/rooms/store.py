@@ -1,52 +1,115 @@
-"""Meetings, indexed by their attendees."""
+"""Meetings, indexed by their attendees and counted by their organisers."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.users.model import AccountStatus
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms.model import Meeting
 from deskraft.statemachine.store.timers import MEETING_DUE, Timers
 
 
+@dataclass(slots=True)
+class Usage:
+    """What some meetings hold of the limits on attendees."""
+
+    attendees: int = 0
+    lists: dict[str, int] = field(default_factory=dict)  # by the member whom they name; none is 0
+
+    def add(self, attendees: int, lists: Iterable[tuple[str, int]], sign: int) -> None:
+        """Add these counts, or subtract them if `sign` is -1."""
+        self.attendees += sign * attendees
+        for user_id, count in lists:
+            if total := self.lists.get(user_id, 0) + sign * count:
+                self.lists[user_id] = total
+            else:
+                del self.lists[user_id]
+
+
 class MeetingStore:
     """Each meeting has one timer: for notifying its attendees of a change, or else for deleting it."""
 
-    def __init__(self, timers: Timers) -> None:
+    def __init__(self, timers: Timers, standings: Mapping[str, AccountStatus]) -> None:
         self._timers = timers
+        self._standings = standings
         self.by_booking: dict[str, Meeting] = {}
-        self.by_member: dict[str, set[str]] = {}  # derived: booking ids; no member has an empty set
-        self.attendees = 0  # derived: of all meetings
+        # Derived from here on.
+        self.by_member: dict[str, set[str]] = {}  # booking ids; no member has an empty set
+        self.attendees = 0  # of all meetings
+        self.organisers: dict[str, str] = {}  # by booking
+        self.usage: dict[str, Usage] = {}  # by organiser; none is empty
+        self.blocked: set[str] = set()  # the organisers in `usage` who are blocked
+        self.blocked_usage = Usage()  # their sum
 
-    def put(self, meeting: Meeting) -> None:
+    def put(self, meeting: Meeting, organiser_id: str) -> None:
         """Add or replace a meeting."""
         if meeting.booking_id in self.by_booking:
             self._unindex(self.by_booking[meeting.booking_id])
         self.by_booking[meeting.booking_id] = meeting
+        self.organisers[meeting.booking_id] = organiser_id
         self.attendees += len(meeting.attendees)
-        for each in meeting.attendees:
-            if each.user_id:
-                self.by_member.setdefault(each.user_id, set()).add(meeting.booking_id)
+        for attendee in meeting.attendees:
+            if attendee.user_id:
+                self.by_member.setdefault(attendee.user_id, set()).add(meeting.booking_id)
+        self._count(meeting, 1)
         self._set_timer(meeting)
 
     def drop(self, booking_id: str) -> None:
         """Delete a meeting."""
         self._unindex(self.by_booking.pop(booking_id))
+        del self.organisers[booking_id]
         self._timers.cancel(MEETING_DUE + booking_id)
 
     def note_change(self, booking: Booking) -> None:
         """The booking of a meeting was replaced. Its timer becomes due at once, so a closure of many rooms costs no more than one of desks."""
         meeting = replace(self.by_booking[booking.id], changed_ms=max(1, booking.created_at_ms))
         self.by_booking[booking.id] = meeting
+        if booking.user_id != self.organisers[booking.id]:  # anonymised
+            self._count(meeting, -1)
+            self.organisers[booking.id] = booking.user_id
+            self._count(meeting, 1)
         self._set_timer(meeting)
+
+    def note_standing(self, user_id: str) -> int:
+        """Call after a user may have been blocked or unblocked. Returns the number of counts that this changed."""
+        usage = self.usage.get(user_id)
+        if usage is None or self._is_blocked(user_id) == (user_id in self.blocked):
+            return 0
+        self.blocked ^= {user_id}
+        self.blocked_usage.add(usage.attendees, usage.lists.items(), 1 if user_id in self.blocked else -1)
+        return len(usage.lists)
+
+    def _is_blocked(self, user_id: str) -> bool:
+        standing = self._standings.get(user_id)
+        return standing is not None and standing.blocked_at_ms > 0
+
+    def _count(self, meeting: Meeting, sign: int) -> None:
+        if not meeting.attendees:
+            return
+        organiser_id = self.organisers[meeting.booking_id]
+        if organiser_id not in self.usage:
+            self.usage[organiser_id] = Usage()
+            self.note_standing(organiser_id)
+        lists = [(attendee.user_id, 1) for attendee in meeting.attendees if attendee.user_id]
+        self.usage[organiser_id].add(len(meeting.attendees), lists, sign)
+        if organiser_id in self.blocked:
+            self.blocked_usage.add(len(meeting.attendees), lists, sign)
+        if not self.usage[organiser_id].attendees:
+            del self.usage[organiser_id]
+            self.blocked.discard(organiser_id)
 
     def _set_timer(self, meeting: Meeting) -> None:
         self._timers.set(MEETING_DUE + meeting.booking_id, meeting.changed_ms or meeting.forget_at_ms)
 
     def _unindex(self, meeting: Meeting) -> None:
+        self._count(meeting, -1)
         self.attendees -= len(meeting.attendees)
-        for each in meeting.attendees:
-            if each.user_id:
-                self.by_member[each.user_id].remove(meeting.booking_id)
-                if not self.by_member[each.user_id]:
-                    del self.by_member[each.user_id]
+        for attendee in meeting.attendees:
+            if attendee.user_id:
+                self.by_member[attendee.user_id].remove(meeting.booking_id)
+                if not self.by_member[attendee.user_id]:
+                    del self.by_member[attendee.user_id]

@@ -52,7 +52,7 @@ def _meetings(office: Office, count: int) -> list[str]:
     for each in bookings:
         told = notices.announced(office.state, each)
         office.state.meetings.put(
-            Meeting(each.id, attendees, len(attendees), "en", told, notices.forget_at_ms(each))
+            Meeting(each.id, attendees, len(attendees), "en", told, notices.forget_at_ms(each)), REGULAR
         )
     return [each.id for each in bookings]
 
@@ -110,7 +110,7 @@ def _announce(office: Office) -> None:
     for booking_id in _meetings(office, office.size.request(2 * limits.MAX_DUE_PER_ENTRY)):
         meeting = office.state.meetings.by_booking[booking_id]
         told = replace(meeting.announced, status="requested")
-        office.state.meetings.put(replace(meeting, announced=told, changed_ms=office.now_ms))
+        office.state.meetings.put(replace(meeting, announced=told, changed_ms=office.now_ms), REGULAR)
 
 
 read("/api/v1/rooms", f"?date={date_of(EMPTY_DAY)}&time=10:00", by=MEMBER)

@@ -1,0 +1,44 @@
+"""The limits on lists of attendees, and each organiser's share of them. A list counts until it is deleted, even if its meeting is cancelled.
+
+A blocked organiser keeps their meetings, since a block can be lifted, but these stop counting against others. So that the lists stay
+bounded however many accounts are blocked, no more than the limit itself is discounted.
+
+An import is an administrator's act: `organiser_id` is None for it, and it has no share.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.limits import (
+    ATTENDEE_SHARE,
+    MAX_ATTENDEES_IN_ALL,
+    MAX_MEETINGS_PER_MEMBER,
+    MEETING_SHARE,
+)
+from deskraft.statemachine.shares import SHARES_VERSION, exceeds_share
+from deskraft.statemachine.store.tables import Tables
+
+
+def can_list_member(tables: Tables, organiser_id: str | None, user_id: str, lists: int) -> bool:
+    """Whether so many more lists may name a member."""
+    meetings, limit = tables.meetings, MAX_MEETINGS_PER_MEMBER
+    total = len(meetings.by_member.get(user_id, ())) + lists
+    if tables.version < SHARES_VERSION:
+        return total <= limit
+    total -= min(limit, meetings.blocked_usage.lists.get(user_id, 0))
+    if organiser_id is None:
+        return total <= limit
+    own = meetings.usage[organiser_id].lists.get(user_id, 0) if organiser_id in meetings.usage else 0
+    return not exceeds_share(own + lists, total, limit, MEETING_SHARE)
+
+
+def can_add_attendees(tables: Tables, organiser_id: str | None, attendees: int) -> bool:
+    """Whether so many more attendees may be stored."""
+    meetings, limit = tables.meetings, MAX_ATTENDEES_IN_ALL
+    total = meetings.attendees + attendees
+    if tables.version < SHARES_VERSION:
+        return total <= limit
+    total -= min(limit, meetings.blocked_usage.attendees)
+    if organiser_id is None:
+        return total <= limit
+    own = meetings.usage[organiser_id].attendees if organiser_id in meetings.usage else 0
+    return not exceeds_share(own + attendees, total, limit, ATTENDEE_SHARE)
