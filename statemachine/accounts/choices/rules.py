@@ -38,6 +38,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -101,9 +102,25 @@ def follow(tables: Tables, context: ApplyContext, envelope: Envelope, command: F
     added = [each for each in named if each not in before.colleagues]
     if not all(each in tables.accounts.users and is_shown(tables, each, user_id) for each in added):
         return context.refuse("user-not-found")
-    if any(len(tables.accounts.followers.get(each, ())) >= MAX_FOLLOWERS for each in added):
+    full = [each for each in added if len(tables.accounts.followers.get(each, ())) >= MAX_FOLLOWERS]
+    displaced = {followed_id: _blocked_follower(tables, context, followed_id) for followed_id in full}
+    if not all(displaced.values()):
         return context.refuse("too-many-notifications")
+    for followed_id, follower_id in displaced.items():
+        choices = tables.accounts.choices[follower_id]
+        colleagues = tuple(other_id for other_id in choices.colleagues if other_id != followed_id)
+        context.work += len(choices.colleagues)
+        tables.accounts.put_choices(replace(choices, colleagues=colleagues))
     return _chosen(tables, context, before, replace(before, colleagues=named))
+
+
+def _blocked_follower(tables: Tables, context: ApplyContext, user_id: str) -> str:
+    """A blocked follower of a user, who gives way to a new one; empty if there is none."""
+    if tables.version < SHARES_VERSION:
+        return ""
+    followers, standings = tables.accounts.followers[user_id], tables.accounts.standings
+    context.work += len(followers) // 4
+    return min((key for key in followers if key in standings and standings[key].blocked_at_ms), default="")
 
 
 def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:

@@ -7,12 +7,15 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
+from itertools import accumulate
 from operator import itemgetter
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.booking.bookings.model import Alternative
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import MAX_PENDING_CHANGES_EXAMINED
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 PLACE_WORK = 4
@@ -26,12 +29,13 @@ def mark_closed(
 ) -> None:
     """Mark the requests whose approved place is closed. `closed_on` gives the closed ranges of cells, in order, around some UTC days."""
     requests = tables.requests
-    if not 0 < requests.approved_count <= MAX_PENDING_CHANGES_EXAMINED:
+    examined = _examined(tables, context)
+    if not examined:
         return
-    context.work += requests.approved_count * PLACE_WORK
+    context.work += sum(map(len, examined)) * PLACE_WORK
     places = {
         booking_id: place
-        for of_user in requests.approved_by_user.values()
+        for of_user in examined
         for booking_id, place in of_user.items()
         if place.space_id == space_id
     }
@@ -40,3 +44,15 @@ def mark_closed(
         at = bisect_right(closed, place.start_cell, key=itemgetter(1))
         if at < len(closed) and closed[at][0] < place.end_cell:
             requests.put(replace(requests.open[booking_id], approved_closed=True))
+
+
+def _examined(tables: Tables, context: ApplyContext) -> list[dict[str, Alternative]]:
+    """The approved places of as many users as the limit allows. The users with the most are left out first."""
+    by_user = tables.requests.approved_by_user
+    if tables.requests.approved_count <= MAX_PENDING_CHANGES_EXAMINED:
+        return list(by_user.values())
+    if tables.version < SHARES_VERSION or len(by_user) > MAX_PENDING_CHANGES_EXAMINED:
+        return []
+    context.work += len(by_user)
+    ranked = [by_user[key] for key in sorted(by_user, key=lambda key: (len(by_user[key]), key))]
+    return ranked[: bisect_right(list(accumulate(map(len, ranked))), MAX_PENDING_CHANGES_EXAMINED)]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Collection, Iterable
 
 from msgspec.structs import replace
 
@@ -15,7 +16,7 @@ from deskraft.statemachine.booking.passes.model import (
     PassAccount,
     Payment,
 )
-from deskraft.statemachine.limits import MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
+from deskraft.statemachine.limits import LEDGER_LINES_SHARE, MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
 from deskraft.statemachine.store.timers import LOT_DUE, Timers
 
 DeskDay = tuple[str, str, int]  # a user, a space and a local date
@@ -34,7 +35,7 @@ class PassStore:
         self.swept = 0  # the number up to which a walk of `retention.py` has come; 0: none is under way
         # Derived from here on.
         self.paid_days: dict[DeskDay, dict[str, Paid]] = {}  # by booking
-        # Numbers, oldest first. A user's include what they spent of their groups' passes.
+        # Numbers, oldest first. A user's include what they spent of their groups' passes; that is also listed under both ids.
         self.lines_of: dict[Holder, dict[int, None]] = {}
 
     def put_account(self, account: PassAccount) -> None:
@@ -77,17 +78,22 @@ class PassStore:
                 if not self.paid_days[desk_day]:
                     del self.paid_days[desk_day]
 
-    def add_line(self, line: LedgerLine) -> None:
-        """Append to the ledger, and forget the oldest lines beyond its limits."""
+    def add_line(self, line: LedgerLine, *, fair: bool = False) -> None:
+        """Append to the ledger, and forget the oldest lines beyond its limits. `fair`: a user beyond their share loses their own."""
         self.ledger[line.number] = line
         self.count = max(self.count, line.number)
-        for holder in _holders_of(line):
-            numbers = self.lines_of.setdefault(holder, {})
-            numbers[line.number] = None
-            if len(numbers) > MAX_LEDGER_LINES_PER_HOLDER:
-                self._drop_line(next(iter(numbers)))
+        holders = _holders_of(line)
+        for holder in holders:
+            self.lines_of.setdefault(holder, {})[line.number] = None
+        own = self.lines_of[holders[-1]] if fair else {}
+        for holder in holders:
+            if len(self.lines_of[holder]) > MAX_LEDGER_LINES_PER_HOLDER:
+                self._evict(self.lines_of[holder], own if holder[1] else {})
         if len(self.ledger) > MAX_LEDGER_LINES:
-            self._drop_line(next(iter(self.ledger)))
+            self._evict(self.ledger, own)
+
+    def _evict(self, full: Iterable[int], own: Collection[int]) -> None:
+        self._drop_line(next(iter(own if len(own) > LEDGER_LINES_SHARE else full)))
 
     def _drop_line(self, number: int) -> None:
         for holder in _holders_of(self.ledger.pop(number)):
@@ -105,6 +111,7 @@ class PassStore:
             line = self.ledger[number]
             if user_id and line.key.group_id:
                 self.ledger[number] = replace(line, user_id="", booking_id="")
+                self.lines_of.pop((user_id, line.key.group_id), None)
             else:
                 self._drop_line(number)
         self.lines_of.pop((user_id, group_id), None)
@@ -117,4 +124,6 @@ def _timer_of(key: AccountKey) -> str:
 
 def _holders_of(line: LedgerLine) -> list[Holder]:
     holder = line.key.user_id, line.key.group_id
-    return [holder, (line.user_id, "")] if line.key.group_id and line.user_id else [holder]
+    if line.key.group_id and line.user_id:
+        return [holder, (line.user_id, ""), (line.user_id, line.key.group_id)]
+    return [holder]

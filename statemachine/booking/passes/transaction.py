@@ -24,6 +24,7 @@ from deskraft.statemachine.booking.passes.model import (
 from deskraft.statemachine.booking.passes.store import DeskDay
 from deskraft.statemachine.limits import MAX_PASS_LOTS
 from deskraft.statemachine.record import CELL_MINUTES
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 LINE_WORK = 15
@@ -55,7 +56,7 @@ class Transaction:
         for payment in self._payments:
             self._store.put_payment(payment)
         for line in self.lines:
-            self._store.add_line(line)
+            self._store.add_line(line, fair=self._tables.version >= SHARES_VERSION)
             if line.kind == "refunded" and line.key.group_id:
                 self._context.refunded_groups[line.key.group_id] = None
 

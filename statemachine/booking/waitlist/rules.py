@@ -30,6 +30,7 @@ from deskraft.statemachine.booking.bookings.placement import missing_place, vali
 from deskraft.statemachine.booking.hidden_seats import conceal
 from deskraft.statemachine.booking.rooms.limits import gap_cells
 from deskraft.statemachine.booking.waitlist import rechecks, requeue
+from deskraft.statemachine.booking.waitlist.displacement import displace_blocked
 from deskraft.statemachine.booking.waitlist.fitting import fitted
 from deskraft.statemachine.booking.waitlist.model import (
     JoinWaitlist,
@@ -57,6 +58,7 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -106,7 +108,7 @@ def join_waitlist(
             serve(tables, context, other)  # already waiting, further ahead
             return Outcome("ok", context.index, position, tables.waitlist.by_id[other.id])
     full = _fullness(tables, context, waiter, sum(each.status == "waiting" for each in mine))
-    if full is not None:
+    if full is not None and not (full == "waitlist-full" and _make_space(tables, context, waiter)):
         return context.refuse(full)
     for other in mine if len(mine) >= MAX_WAITING_PER_USER else ():
         if other.status == "promoted":
@@ -190,6 +192,17 @@ def _fullness(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, mine
     ):
         return "waitlist-full"
     return None
+
+
+def _make_space(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
+    """End entries of blocked users, if that lets this one into a full waitlist."""
+    if tables.version < SHARES_VERSION:
+        return False
+    slot = [rival.id for rival in _rivals(tables, context, waiter)]
+    queued = tables.waitlist.queued_on(waiter.want.space_id, days_of(waiter.want.start_cell, waiter.end_cell))
+    excess = max(len(queued) - MAX_WAITING_PER_DAY, len(tables.waitlist.by_id) - MAX_WAITING) + 1
+    day = [entry.waiter_id for entry in queued]
+    return displace_blocked(tables, context, (slot, len(slot) - MAX_WAITING_PER_SLOT + 1), (day, excess))
 
 
 @rule(LeaveWaitlist, grows=False, attributed=False)

@@ -26,6 +26,7 @@ from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
+from deskraft.statemachine.delivery.sinks.eviction import evict_fairly, evict_oldest
 from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
 from deskraft.statemachine.delivery.sinks.model import (
     CreateWebhook,
@@ -48,7 +49,6 @@ from deskraft.statemachine.delivery.sinks.model import (
 )
 from deskraft.statemachine.limits import (
     FEED_EVENTS_KEPT,
-    MAX_DEAD_LETTERS,
     MAX_HELD_EVENTS,
     MAX_ID_CHARS,
     MAX_OVERLAP_MS,
@@ -63,6 +63,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope, Event
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 MAX_COUNTED_ATTEMPTS = 1_000
@@ -130,7 +131,11 @@ def settle(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         if event is not None:
             tables.outbox.drop_held(sink.id, bury.place)
             letter = DeadLetter(sink.id, bury.place, event, bury.attempts, context.now_ms, bury.why)
-            dropped += _keep_letter(tables, letter)
+            tables.outbox.put_dead_letter(letter)
+            if tables.version < SHARES_VERSION:
+                dropped += evict_oldest(tables, sink.id)
+    if tables.version >= SHARES_VERSION:
+        dropped += evict_fairly(tables, context, sink.id)
     troubled_ms = (sink.troubled_ms or context.now_ms) if command.trouble else 0
     changed = structs.replace(
         sink,
@@ -183,16 +188,6 @@ def _event_of(tables: Tables, sink: Sink, place: EventPosition) -> Event | None:
         if found[:2] == place:
             return found[2]
     return None
-
-
-def _keep_letter(tables: Tables, letter: DeadLetter) -> int:
-    """Keep a dead letter; how many older ones had to go for it."""
-    tables.outbox.put_dead_letter(letter)
-    letters = tables.outbox.dead_letters[letter.sink_id]
-    over = len(letters) - MAX_DEAD_LETTERS
-    for place in list(letters)[: max(over, 0)]:
-        tables.outbox.drop_dead_letter(letter.sink_id, place)
-    return max(over, 0)
 
 
 # --- administrators -----------------------------------------------------------------------------------------

@@ -1,0 +1,265 @@
+"""One account takes all that it can of a shared limit, and another is still served. `tests/test_declared_shares.py` lists the limits."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+from itertools import count
+
+import pytest
+
+from deskraft.statemachine.accounts.choices.model import Follow, ShowTo
+from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
+from deskraft.statemachine.booking.approval.closures import mark_closed
+from deskraft.statemachine.booking.approval.model import OpenRequest
+from deskraft.statemachine.booking.bookings.model import Alternative, BookSeat
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations, Invitee, SetAttendees
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.delivery.address_consent.rules import obstacle
+from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.shares import SHARES_VERSION
+from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
+from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, World
+from scripts.tools.model.derived import differences
+from scripts.tools.small_limits import limited
+from tests.statemachine.test_groups import change
+from tests.statemachine.test_outbox import HOOK, settle, sink_of
+from tests.statemachine.test_passes import TEAM, selling
+from tests.statemachine.test_waitlist import join
+
+VERA = (Invitee("vera"),)
+BOTH_VERSIONS = pytest.mark.parametrize(("version", "fair"), [(3, False), (SHARES_VERSION, True)])
+
+
+def small(**sizes: int) -> AbstractContextManager[None]:
+    return limited({f"deskraft.statemachine.limits.{name}": size for name, size in sizes.items()})
+
+
+class Office(World):
+    """Ann, Bob, Eve and Vera, with the room A1."""
+
+    def __init__(self, version: int = SHARES_VERSION) -> None:
+        super().__init__()
+        self.state.version = version
+        self._numbers: Iterator[int] = count()
+        assert self.set_rules(SpaceRules("hq", policy=Policy(live_bookings=1_000))).ok
+        self.state.put_seat_details(SeatDetails("hq", "A1", "Hall", kind="room", capacity=200))
+        for user in "eve", "vera":
+            assert self.do(RegisterUser(user, user, user, f"hash-{user}"), scope=f"login:{user}").ok
+            self.log_in(user)
+
+    def log_in(self, user: str) -> None:
+        assert self.do(OpenSession(f"s-{user}", user, f"hash-{user}", "", MONTH_MS), scope=f"login:{user}").ok
+
+    def block(self, user: str, *, blocked: bool = True) -> None:
+        assert self.do(SetBlocked(user, blocked), session="s-root").ok
+
+    def free_slot(self) -> BookSeat:
+        number = next(self._numbers)
+        start = FREE_CELL + number // 8 * CELLS_PER_DAY + number % 8 * HOUR
+        return self.booking(f"m{number}", "A1", start, grid=self.grid((start, 1)))
+
+    def meet(self, user: str, invitees: tuple[Invitee, ...] = VERA) -> Outcome:
+        command = BookRoom(BookFor("", "", "", self.free_slot()), Invitations(invitees))
+        return self.do(command, session=f"s-{user}")
+
+    def series(self, user: str, dates: int, invitees: tuple[Invitee, ...], *, cancel: bool) -> Outcome:
+        items = tuple(self.free_slot() for _ in range(dates))
+        name = f"series-{items[0].booking_id}"
+        command = BookSeries(name, "FREQ=DAILY", True, items, "", Invitations(invitees))
+        outcome = self.do(command, session=f"s-{user}")
+        if outcome.ok and cancel:
+            assert self.do(CancelSeries(name, "", ""), session=f"s-{user}").ok
+        return outcome
+
+    def fill(self, user: str, invitees: tuple[Invitee, ...] = VERA) -> int:
+        """Book meetings until one is refused. Returns how many were not."""
+        booked = 0
+        while (outcome := self.meet(user, invitees)).ok:
+            booked += 1
+        assert outcome.code == "too-many-meetings"
+        return booked
+
+
+def guests(number: int, prefix: str = "guest") -> tuple[Invitee, ...]:
+    return tuple(Invitee("", "Guest", f"{prefix}{at}@example.org") for at in range(number))
+
+
+@pytest.mark.parametrize("cancel", [False, True], ids=["live", "cancelled"])
+def test_an_organiser_gets_half_of_a_colleagues_meetings(cancel: bool) -> None:
+    office = Office()
+    codes = [office.series("eve", 60, VERA, cancel=cancel).code for _ in range(17)]
+    assert codes == ["ok"] * 16 + ["too-many-meetings"]
+    assert office.fill("eve") == 40
+    assert office.series("ann", 60, VERA, cancel=False).ok
+    assert office.meet("eve", (Invitee("bob"),)).ok
+    assert differences(office.state) == []
+
+
+def test_an_organiser_gets_a_share_of_all_attendees() -> None:
+    office = Office()
+    codes = [office.series("eve", 20, guests(100), cancel=True).code for _ in range(12)]
+    assert codes == ["ok"] * 11 + ["too-many-meetings"]
+    office.fill("eve", guests(100))
+    assert office.state.meetings.attendees == 23_800
+    assert office.series("ann", 20, guests(100), cancel=False).ok
+
+
+def test_an_assistant_can_book_eight_weekly_series_twice() -> None:
+    office, team = Office(), (*VERA, Invitee("bob"), *guests(10))
+    for cancel in [True] * 8 + [False] * 8:
+        assert office.series("ann", 52, team, cancel=cancel).ok
+
+
+def test_changing_a_list_counts_against_the_share() -> None:
+    office = Office()
+    with small(MAX_MEETINGS_PER_MEMBER=8):
+        assert office.meet("eve", ()).ok
+        assert office.fill("eve") == 4
+        command = SetAttendees("m0", Invitations(VERA))
+        assert office.do(command, session="s-eve").code == "too-many-meetings"
+        assert office.do(SetAttendees("m1", Invitations(())), session="s-eve").ok
+        assert office.do(command, session="s-eve").ok
+
+
+@pytest.mark.parametrize("sizes", [{"MAX_MEETINGS_PER_MEMBER": 8}, {"MAX_ATTENDEES_IN_ALL": 84}], ids=str)
+def test_blocking_frees_the_meetings_of_an_organiser(sizes: dict[str, int]) -> None:
+    office = Office(3)
+    with small(**sizes):
+        assert office.fill("eve") == max(sizes.values()), "version 3 has no shares"
+        office.state.version = SHARES_VERSION
+        assert office.fill("ann") == 0
+        office.block("eve")
+        assert office.fill("ann") == 4
+        assert office.cancel("m0", user="root").ok
+        office.batch()
+        assert differences(office.state) == []
+        office.block("eve", blocked=False)
+        assert office.fill("bob") == 0
+        assert differences(office.state) == []
+
+
+def test_the_share_of_an_erased_organiser_is_freed() -> None:
+    office = Office()
+    with small(MAX_MEETINGS_PER_MEMBER=8):
+        assert office.fill("eve") == 4
+        assert office.do(EraseAccount("hash-eve"), session="s-eve").ok
+        assert differences(office.state) == []
+        for _ in range(3):
+            office.now_ms += 31 * 60_000
+            office.batch()
+        assert not office.state.meetings.usage
+        assert office.fill("ann") == 4
+
+
+@BOTH_VERSIONS
+def test_moved_meetings_do_not_fill_the_mail_counters(version: int, fair: bool) -> None:
+    office = Office(version)
+    with small(MAX_CODE_ROWS=60, MAX_GUEST_UPDATES_PER_DAY=20):
+        assert office.meet("eve", guests(100)).ok
+        slot = office.free_slot()
+        target = office.booking("m0", "A1", slot.start_cell, grid=slot.grid)
+        assert office.do(MoveBooking(office.state.bookings.by_id["m0"].revision, target), session="s-eve").ok
+        office.batch()
+        assert (obstacle(office.state, "ann", "ann@example.org", "", office.now_ms) is None) == fair
+
+
+@BOTH_VERSIONS
+@pytest.mark.parametrize("limit", ["MAX_WAITING_PER_SLOT", "MAX_WAITING_PER_DAY", "MAX_WAITING"])
+def test_a_blocked_user_gives_way_in_a_full_waitlist(limit: str, version: int, fair: bool) -> None:
+    office = Office(version)
+    office.booked("taken", "A2", user="root")
+    with small(**{limit: 2}):
+        assert join(office, "eve", "A2", user="eve").ok
+        office.block("eve")
+        assert join(office, "bob", "A2", user="bob").ok
+        assert list(office.state.waitlist.by_id) == ["eve", "bob"], "kept while there is space"
+        assert join(office, "ann", "A2", user="ann").ok == fair
+        assert join(office, "vera", "A2", user="vera").code == "waitlist-full"
+    assert list(office.state.waitlist.by_id) == (["bob", "ann"] if fair else ["eve", "bob"])
+    assert differences(office.state) == []
+
+
+def test_a_user_cannot_fill_the_waitlist_of_a_slot() -> None:
+    office = Office()
+    for seat in "A2", "A3", "A4":
+        office.booked(seat, seat, slots=10, user="root")
+    wishes = [(seat, slots) for seat in ("A2", "A3", "A4") for slots in range(1, 8)]
+    codes = [join(office, f"{seat}-{slots}", seat, slots=slots, user="eve").code for seat, slots in wishes]
+    assert codes == ["ok"] * 20 + ["too-many-waiting"]
+    assert join(office, "ann", "A2").ok
+
+
+@BOTH_VERSIONS
+def test_a_blocked_follower_gives_way(version: int, fair: bool) -> None:
+    office = Office(version)
+    assert office.do(ShowTo("everybody"), session="s-vera").ok
+    with small(MAX_FOLLOWERS=2):
+        for user in "eve", "bob":
+            assert office.do(Follow(("vera",)), session=f"s-{user}").ok
+        assert office.do(Follow(("vera",)), session="s-ann").code == "too-many-notifications"
+        office.block("eve")
+        assert office.do(Follow(("vera",)), session="s-ann").ok == fair
+    assert set(office.state.accounts.followers["vera"]) == {"bob", "ann" if fair else "eve"}
+    assert differences(office.state) == []
+
+
+@BOTH_VERSIONS
+def test_dead_letters_of_one_account_push_out_only_its_own(version: int, fair: bool) -> None:
+    office = Office(version)
+    assert office.do(HOOK, session="s-root").ok
+    outcomes = [office.meet(user, ()) for user in ("ann", "eve", "eve", "eve", "eve", "bob")]
+    positions = [(outcome.index, outcome.position) for outcome in outcomes]
+    with small(MAX_DEAD_LETTERS=3):
+        for batch in positions[:4], positions[4:]:
+            buried = tuple(MoveToDeadLetter(position, 1, "") for position in batch)
+            assert office.do(settle(sink_of(office), batch[-1], buried=buried), scope="outbox:").ok
+    assert list(office.state.outbox.dead_letters["hook"]) == [positions[0 if fair else 3], *positions[4:]]
+    assert sink_of(office).dropped == 3
+
+
+@BOTH_VERSIONS
+@pytest.mark.parametrize(
+    ("limit", "payer"),
+    [("MAX_LEDGER_LINES_PER_HOLDER", TEAM), ("MAX_LEDGER_LINES", AccountKey("ann", "", "day"))],
+    ids=["group", "all"],
+)
+def test_ledger_lines_of_one_account_push_out_only_its_own(
+    limit: str, payer: AccountKey, version: int, fair: bool
+) -> None:
+    world = selling()
+    world.state.version = version
+    assert change(world, "ann bob").ok
+    grants = tuple(Adjustment("grant", key, Lot(5)) for key in dict.fromkeys((TEAM, payer)))
+    assert world.do(AdjustPasses(grants), session="s-root").ok
+    world.booked("bob", "A2", user="bob")
+    with small(LEDGER_LINES_SHARE=4, **{limit: 10}):
+        for number in range(10):
+            world.booked(f"b{number}")
+            assert world.cancel(f"b{number}").ok
+    ledger = world.state.passes.ledger
+    assert len(ledger) == 10
+    assert any(line.user_id == "bob" for line in ledger.values()) == fair
+    assert differences(world.state) == []
+    assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
+    assert differences(world.state) == []
+
+
+@BOTH_VERSIONS
+def test_many_pending_moves_do_not_hide_a_closure_from_others(version: int, fair: bool) -> None:
+    state, approved = Office(version).state, Alternative("hq", "A2", FREE_CELL, FREE_CELL + HOUR)
+    for number, user in enumerate(("eve", "eve", "eve", "ann")):
+        state.requests.put(OpenRequest(f"{user}{number}", 1, approved=approved))
+        state.requests.note_approved(user, f"{user}{number}", approved)
+    context = ApplyContext(state.index + 1, state.now_ms)
+    with small(MAX_PENDING_CHANGES_EXAMINED=3):
+        mark_closed(state, context, "hq", lambda _days: [(FREE_CELL, FREE_CELL + HOUR)])
+    assert state.requests.open["ann3"].approved_closed == fair
