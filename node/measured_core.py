@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Callable
-from time import monotonic
+from time import monotonic, thread_time
 from typing import TYPE_CHECKING, Any
 
 from deskraft.node.raft.core import MAX_ENTRIES_IN_FLIGHT, Core
-from deskraft.node.raft.proposals import ProposalQueue
 from deskraft.node.runtime.histogram import Histogram
 from deskraft.node.runtime.logs import request_id_of
 from deskraft.statemachine.state import Applied
@@ -31,33 +29,26 @@ class Measurements:
         self.read_index = Histogram()
         self.batch = Histogram((1, 2, 4, 8, 16, 32, 64, 128, 512, 2048))
         self.outbox_lag = Histogram((0.1, 0.25, 1.0, 2.5, 10.0, 60.0, 300.0, 3600.0))
+        self.busy_commands = 0
+        self.overloaded_commands = 0
         self.tracing: Tracing | None = None
-
-
-class _TimedQueue(ProposalQueue):
-    def __init__(self, on_batch: Callable[[float], None]) -> None:
-        super().__init__()
-        self._on_batch = on_batch
-
-    def take_batch(self) -> list[bytes]:
-        """Also reports when the oldest command was queued."""
-        self._on_batch(self._queue[0][3])
-        return super().take_batch()
 
 
 class MeasuredCore(Core):
     """See the module. `terms` are those of `Core`."""
 
     def __init__(self, measurements: Measurements, **terms: Any) -> None:
-        super().__init__(queue=_TimedQueue(self._batch_taken), **terms)
+        super().__init__(cpu_seconds=thread_time, **terms)
         self._measurements = measurements
         self._proposed: deque[tuple[int, float]] = deque(maxlen=MAX_ENTRIES_IN_FLIGHT)  # index and time
         self._replays_through = self.journal.commit_index
 
-    def _batch_taken(self, queued_at: float) -> None:
-        now = monotonic()
-        self._measurements.queue.observe(now - queued_at)
-        self._proposed.append((self.journal.last_index + 1, now))
+    def _take_batch(self) -> list[bytes]:
+        batch = super()._take_batch()
+        if batch:
+            self._measurements.queue.observe(self.queue.waited_seconds)
+            self._proposed.append((self.journal.last_index + 1, monotonic()))
+        return batch
 
     def _apply(self, index: int, payload: bytes) -> Applied:
         measurements, began = self._measurements, monotonic()
@@ -65,6 +56,8 @@ class MeasuredCore(Core):
         ended = monotonic()
         measurements.apply.observe(ended - began)
         measurements.batch.observe(len(applied.results))
+        if index > self._replays_through:
+            measurements.busy_commands += sum(result[3].code == "busy" for result in applied.results)
         while self._proposed and self._proposed[0][0] <= index:
             proposed_index, proposed_at = self._proposed.popleft()
             if proposed_index == index and self.guard.leading:

@@ -153,6 +153,7 @@ class Member:
             case Fail(request_id, failure):
                 future = self._futures.pop(request_id, None)
                 if future is not None and not future.done():
+                    self.measurements.overloaded_commands += failure == "overloaded"
                     future.set_exception(_failure(failure))
 
     def turned(self, applied: bool) -> None:
@@ -568,7 +569,7 @@ def _failure(failure: Failure) -> Exception:
     if failure == "unknown":
         return OutcomeUnknownError("the command may or may not take effect; retry with the same key")
     if failure == "overloaded":
-        return OverloadedError("the leader's queue is full")
+        return OverloadedError("the command could not start in time: too many others are waiting")
     if failure == "no-room":
         return NoRoomError("fewer than a quorum of the members have their reserve of disk")
     return UnavailableError("no leader took the command in time")

@@ -10,7 +10,7 @@ its subject enters `Timers.suspended`, which is part of the state, and its rows 
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Envelope
@@ -29,7 +29,7 @@ NO_STEP = -1  # the position between steps; what raises there cannot be skipped
 class Steps:
     """The progress of `State.apply`. No part of the state; the watchdog reads it from another thread."""
 
-    __slots__ = ("_next", "_timers", "context", "position", "skip", "subject")
+    __slots__ = ("_next", "_timers", "context", "observer", "position", "skip", "subject")
 
     def __init__(self, timers: Timers) -> None:
         self._timers = timers
@@ -38,6 +38,8 @@ class Steps:
         self.position = NO_STEP
         self.subject: Envelope | str = ""
         self.skip: Collection[tuple[int, int]] = ()  # (index, position); set only by an offline replay
+        # Called before each step, with a command's position or else None, so that the node can time commands. It must change nothing.
+        self.observer: Callable[[ApplyContext, int | None], None] | None = None
 
     def begin_entry(self, context: ApplyContext, commands: int) -> None:
         """Start on an entry with that many commands."""
@@ -47,6 +49,7 @@ class Steps:
         """Start a timer or a piece of upkeep. False when it must not run."""
         if subject in self._timers.suspended:
             return False
+        self._notify(None)
         self.position, self.subject = self._next, subject
         self._next += 1
         if self.skip and self._is_skipped():
@@ -56,12 +59,18 @@ class Steps:
 
     def command(self, position: int, envelope: Envelope) -> bool:
         """Start a command. False when it must not run."""
+        self._notify(position)
         self.position, self.subject = position, envelope
         return not (self.skip and self._is_skipped())
 
     def end_steps(self) -> None:
         """The last step is over; the feed and the digest follow."""
+        self._notify(None)
         self.position, self.subject = NO_STEP, ""
+
+    def _notify(self, position: int | None) -> None:
+        if self.observer is not None and self.context is not None:
+            self.observer(self.context, position)
 
     def _is_skipped(self) -> bool:
         return self.context is not None and (self.context.index, self.position) in self.skip

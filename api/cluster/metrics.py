@@ -133,7 +133,18 @@ def render(
 
 
 def _measured_lines(measured: Measurements) -> list[str]:
-    lines = []
+    lines = value_lines(
+        "deskraft_commands_busy_total",
+        "counter",
+        "Logged commands that their entry could not start.",
+        measured.busy_commands,
+    )
+    lines += value_lines(
+        "deskraft_commands_overloaded_total",
+        "counter",
+        "Commands of this node that could not start before their deadline.",
+        measured.overloaded_commands,
+    )
     for name, text, each in (
         ("deskraft_queue_seconds", "Wait of the oldest command of an entry on the leader.", measured.queue),
         ("deskraft_entry_seconds", "From proposing an entry to having applied it.", measured.entry),

@@ -36,6 +36,7 @@ from deskraft.api.core.responses import (
     problem_answer,
 )
 from deskraft.api.core.services import CoreServices
+from deskraft.node.archive.turns import CALLER
 from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import (
     NoRoomError,
@@ -159,6 +160,8 @@ class Dispatcher:
                     await context.wait_for_min_index(min_index)
                 if context.token_spaces:
                     await context.check_token_spaces(body)
+                if call.method != "GET" and not services.write_slices.admits(CALLER.get()):
+                    await services.write_slices.wait(CALLER.get(), context.remaining_seconds)
                 answer = await call.handler(context, body)
                 shortened = call.compressed and answer.status == 200 and is_shortened(request, answer)
                 if type(answer) is ContentResponse and len(answer.content.body) > LONG_BYTES:

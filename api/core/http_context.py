@@ -19,6 +19,7 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_body import decode_body
 from deskraft.api.core.problems import Refusal, parameter_refusal
 from deskraft.api.core.services import CoreServices
+from deskraft.node.archive.turns import CALLER
 from deskraft.statemachine.state import State
 
 MAX_KEY_CHARACTERS = 255  # beyond it: 422
@@ -198,6 +199,10 @@ class HttpContext(ABC):
         replica = self.services.replica
         if self.query.get("consistency") != "stale":
             await replica.read_index(self.remaining_seconds())
+            # Requests that shared the read index all resume in one iteration of the loop.
+            slices = self.services.write_slices
+            if self.call.method != "GET" and not self.index and not slices.admits(CALLER.get()):
+                await slices.wait(CALLER.get(), self.remaining_seconds)
         self.index = replica.applied_index
         return replica.state
 

@@ -14,6 +14,7 @@ from deskraft.api.core.deadlines import Deadlines
 from deskraft.api.core.metrics import RequestMetrics
 from deskraft.api.core.rate_limit import RateLimiter
 from deskraft.api.core.serializers import BookingTexts
+from deskraft.api.core.write_slices import WriteSlices
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import DerivedKeys, Keyring
 from deskraft.node.delivery.runner import OutboxRunner
@@ -71,4 +72,5 @@ class CoreServices:
     backups: ScheduledBackups | None = None  # the same
     tracing: Tracing | None = None
     rate_limiter: RateLimiter = field(default_factory=RateLimiter)
+    write_slices: WriteSlices = field(default_factory=WriteSlices)
     reloading: asyncio.Lock = field(default_factory=asyncio.Lock)

@@ -27,6 +27,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.admission import Admission
 from deskraft.node.raft.birth import Birth
 from deskraft.node.raft.cluster_clock import ClusterClock, leap_days
+from deskraft.node.raft.command_costs import EntryMeter
 from deskraft.node.raft.consistency_check import ConsistencyCheck
 from deskraft.node.raft.digest_check import CHECKPOINT_EVERY, DigestCheck
 from deskraft.node.raft.digest_history import DigestHistory
@@ -70,6 +71,7 @@ REST_DELAY_SECONDS = 0.3  # more for a member at rest: every second turn has one
 EXPIRE_SECONDS = 0.05  # how often commands past their deadline are looked for
 LINK_SILENCE_SECONDS = 1.5  # a peer that sent nothing for so long is not reachable
 APPLY_COMMANDS_PER_STEP = 500  # then the driver gets a turn
+APPLY_SECONDS_PER_STEP = 0.01  # of CPU; the same, whatever work the entries charged
 WORK_PER_COMMAND = 20  # of `Applied.work`: an entry counts as a command for each such amount, if it has fewer
 # In flight: proposed and not yet applied. Further commands wait and share the next entry.
 MAX_ENTRIES_IN_FLIGHT = 32
@@ -89,7 +91,10 @@ _ROLES: tuple[Role, Role, Role] = ("follower", "candidate", "leader")  # by PySy
 
 
 class Core:
-    """See the module. `now` is taken from `monotonic` (seconds); all methods return at once."""
+    """See the module. `now` is taken from `monotonic` (seconds); all methods return at once.
+
+    `cpu_seconds` times the commands; by default `monotonic` does.
+    """
 
     def __init__(
         self,
@@ -103,7 +108,7 @@ class Core:
         known_index: int = 0,
         wants_vote: bool = True,
         program: Program | None = None,
-        queue: ProposalQueue | None = None,
+        cpu_seconds: Callable[[], float] | None = None,
         monotonic: Callable[[], float],
         wall_ms: Callable[[], int],
         rng: random.Random,
@@ -120,6 +125,7 @@ class Core:
         self.applied_membership = journal.membership_at(max(applied_index, journal.commit_index))
         self._joined_index = known_index
         self._monotonic = monotonic
+        self._cpu_seconds = cpu_seconds or monotonic
         self._effects: list[Effect] = []
         self.linked: set[str] = set()
         self.introductions: dict[str, Introduction] = {}  # of the members whose links we have accepted
@@ -158,7 +164,7 @@ class Core:
             rng,
             monotonic(),
         )
-        self.queue = ProposalQueue() if queue is None else queue
+        self.queue = ProposalQueue()
         self.requests = PendingCommands(self._send, self._submit)
         self.leader_reads = LeaderReads(self.guard, self.counts, self._send)
         name = rng.getrandbits(128)
@@ -301,6 +307,7 @@ class Core:
         if (
             self.applied_index != last_index
             or self.requests
+            or self.requests.failed
             or self.queue
             or self.draining
             or self.reads.is_backed_up
@@ -598,6 +605,7 @@ class Core:
             self._expire_at = now + EXPIRE_SECONDS
             self._give_back(self.queue.refuse_overdue(now, overloaded=self._may_stamp()))
             self.requests.expire(now)
+        if self.requests.failed:
             self._effects.extend(Fail(request_id, failure) for request_id, failure in self.requests.failed)
             self.requests.failed.clear()
         if now >= self._heartbeat_at + (REST_DELAY_SECONDS if self.rests else 0.0):
@@ -620,15 +628,24 @@ class Core:
             return False  # what clients ask for goes into a log only when it is known whose promises count
         proposed = False
         while self.queue and self.guard.leading and self._may_propose() and self._may_stamp():
+            if not (batch := self._take_batch()):
+                break
             proposed = True
             self._proposed_at = self._monotonic()
-            self.guard.engine.propose(encode_batch(self.now_ms(), self.queue.take_batch()))
+            self.guard.engine.propose(encode_batch(self.now_ms(), batch))
             self.guard.engine.tick()
         if self._something_is_due():
             proposed = True
             self.guard.engine.propose(encode_batch(self.now_ms(), []))
             self.guard.engine.tick()
         return proposed
+
+    def _take_batch(self) -> list[bytes]:
+        return self.queue.take_batch(self.journal.last_index + 1, self._monotonic(), self._has_backlog)
+
+    def _has_backlog(self) -> bool:
+        """Whether the last entry left deferred work to the next ones."""
+        return (due_ms := self.state.due_ms) is not None and due_ms <= self.state.now_ms
 
     def _may_propose(self) -> bool:
         """Whether the queued commands get an entry now.
@@ -734,7 +751,10 @@ class Core:
     def _apply_committed(self) -> None:
         """Apply what consensus has delivered, a bounded number of commands at a time."""
         delivered = min(int(self.guard.engine.raftLastApplied), self.durable_index)
+        if self.applied_index >= delivered:
+            return
         budget = APPLY_COMMANDS_PER_STEP
+        stop_at = self._cpu_seconds() + APPLY_SECONDS_PER_STEP
         while self.applied_index < delivered:
             if budget <= 0:
                 self.busy = True
@@ -743,14 +763,16 @@ class Core:
             command = self.journal.entry_at(index)[0]
             if command[:1] == b"\x00" and command[:2] != ENTRY_PREFIX:
                 try:
-                    applied = self._apply(index, command[1:])
+                    applied = self._apply_metered(index, command[1:])
                 except UnknownVersionError as error:
                     raise OtherProgramError(str(error)) from None
                 budget -= max(len(applied.results), applied.work // WORK_PER_COMMAND)
                 self.commands_applied += len(applied.results)
+                if self._cpu_seconds() >= stop_at:
+                    budget = 0
                 for request_id, _, _, outcome in applied.results if self.requests else ():
                     if outcome.code == "busy":
-                        self.requests.on_refused(m.Refused([request_id], overloaded=True), self._monotonic())
+                        self.requests.on_busy(request_id, self._monotonic())
                     elif self.requests.done(request_id):
                         self._effects.append(CommandResult(request_id, outcome))
             elif command[:2] == ENTRY_PREFIX and index > self.applied_membership.index:
@@ -759,12 +781,26 @@ class Core:
                 self.configuration_version += 1
                 self.elections.sync_visible_peers()
             self.applied_index = index
+            self.queue.release(index)
             self.receipts.note(index, self.state.digest)
             self.entries_applied += 1
             self.bytes_since_snapshot += len(command)
             if index % CHECKPOINT_EVERY == 0:
                 self.digests.reached(index, self.state.digest)
             self.consistency.applied(index)
+
+    def _apply_metered(self, index: int, payload: bytes) -> Applied:
+        """Apply an entry. A leader times its commands, for admission."""
+        if not self.guard.leading:
+            return self._apply(index, payload)
+        meter, steps = EntryMeter(self._cpu_seconds), self.state.steps
+        steps.observer = meter.observe
+        try:
+            applied = self._apply(index, payload)
+        finally:
+            steps.observer = None
+        self.queue.measured(index, applied, meter, self._monotonic())
+        return applied
 
     def _apply(self, index: int, payload: bytes) -> Applied:
         return self.state.apply(index, payload)

@@ -1,26 +1,58 @@
-"""A command for which its entry had no work budget left is sent again, and its caller sees only the final outcome."""
+"""A command that its entry could not start is logged once more, and its caller sees only the final result."""
 
 import pytest
 
+from deskraft.node.raft.core import Core
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
 
 __all__ = ["real_clock_afterwards"]
 
 
-@pytest.mark.parametrize("node_id", ["n1", "n2"])
-def test_a_busy_command_is_sent_again_until_it_is_carried_out(monkeypatch, node_id):
-    table = Table()
-    table.born("n1")
-    decide, attempts = State._decide, set()
+def plant_busy(monkeypatch, is_busy):
+    """Request 50 gets `busy` while `is_busy(attempt)`. Returns the indexes at which it is logged."""
+    decide, indexes = State._decide, set()
 
-    def busy_twice(state, envelope, context):
+    def busy_or_decide(state, envelope, context):
         if envelope.request_id == 50:
-            attempts.add(context.index)
-            if context.index in sorted(attempts)[:2]:
+            indexes.add(context.index)
+            if is_busy(sorted(indexes).index(context.index)):
                 return context.refuse("busy")
         return decide(state, envelope, context)
 
-    monkeypatch.setattr(State, "_decide", busy_twice)
+    monkeypatch.setattr(State, "_decide", busy_or_decide)
+    return indexes
+
+
+@pytest.mark.parametrize("node_id", ["n1", "n2"])
+def test_a_busy_command_is_sent_again(monkeypatch, node_id):
+    table = Table()
+    table.born("n1")
+    indexes = plant_busy(monkeypatch, lambda attempt: attempt == 0)
     assert table.execute(node_id, 50, register("ann")).ok
-    assert len(attempts) == 3
+    assert len(indexes) == 2
+
+
+@pytest.mark.parametrize("node_id", ["n1", "n2"])
+def test_a_command_that_is_busy_twice_is_overloaded(monkeypatch, node_id):
+    table = Table()
+    table.born("n1")
+    indexes = plant_busy(monkeypatch, lambda _attempt: True)
+    table.nodes[node_id].execute(50, register("ann"))
+    table.run(1.0)
+    assert table.nodes[node_id].failures == {50: "overloaded"}
+    assert len(indexes) == 2
+
+
+def test_the_second_attempt_waits_for_deferred_work(monkeypatch):
+    table = Table()
+    table.born("n1")
+    backlog_ends_at = table.now + 0.7
+    monkeypatch.setattr(Core, "_has_backlog", lambda _core: table.now < backlog_ends_at)
+    indexes = plant_busy(monkeypatch, lambda attempt: attempt == 0 or table.now < backlog_ends_at)
+    table.nodes["n2"].execute(50, register("ann"))
+    table.run(0.1)
+    assert table.nodes["n2"].execute(51, register("bob"), scope="bob")
+    assert table.run(0.05, lambda: 51 in table.nodes["n2"].answers), "other accounts do not wait"
+    assert table.run(1.0, lambda: 50 in table.nodes["n2"].answers)
+    assert len(indexes) == 2

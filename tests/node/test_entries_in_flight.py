@@ -1,4 +1,7 @@
-"""When a leader proposes an entry while others are in flight, and when commands wait to share one."""
+"""When a leader proposes an entry while others are in flight, and when commands wait to share one.
+
+Each command has its own account, so that admission does not hold it back.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ def in_flight_after(
     node = table.nodes[leader.node_id]
     for number in range(100, 100 + commands):
         table.now += apart_seconds
-        node.execute(number, register(f"user{number}", padding))
+        node.execute(number, register(f"user{number}", padding), scope=f"user{number}")
         node.turn()
     return leader.journal.last_index - leader.applied_index
 
@@ -44,7 +47,7 @@ def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
     def one_more_each_step() -> bool:
         if (number := 100 + len(began)) < 400:
             began[number] = table.now
-            node.execute(number, register(f"user{number}"))
+            node.execute(number, register(f"user{number}"), scope=f"user{number}")
         for number in began.keys() & node.answers.keys():
             took.setdefault(number, table.now - began[number])
         return len(took) == 300
@@ -56,12 +59,13 @@ def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
 def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
     table = Table()
     leader = table.born()
+    assert table.execute(leader.node_id, 99, register("user099")).ok  # so that its cost is known
     table.run(0.1)
     leader.set_pacing(0.05)
     assert in_flight_after(table, leader, FULL_ENTRY_COMMANDS, 0.0001) == 1, "the first waits for nothing"
     node = table.nodes[leader.node_id]
     for number in (200, 201):
-        node.execute(number, register(f"user{number}"))
+        node.execute(number, register(f"user{number}"), scope=f"user{number}")
         node.turn()
     table.flow()
     assert (200 in node.answers, 201 in node.answers) == (True, False)

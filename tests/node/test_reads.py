@@ -9,6 +9,7 @@ import pytest
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft import proposals as requests_module
+from deskraft.node.raft.command_costs import INITIAL_WINDOW
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Send
 from deskraft.node.raft.guards import ProtocolError
@@ -444,8 +445,7 @@ def test_the_leaders_queue_is_bounded_in_bytes() -> None:
     fitting = requests_module.MAX_QUEUED_BYTES // len(large)
     assert queue.add("n2", list(range(fitting)), [large] * fitting, 0.0) is None
     assert queue.add("n2", [900, 901], [b"x", b"y"], 0.0) == m.Refused([900, 901], overloaded=True)
-    batch = queue.take_batch()
-    assert sum(map(len, batch)) == requests_module.MAX_BATCH_BYTES
+    assert queue.take_batch(3, 0.0, lambda: False) == [large] * INITIAL_WINDOW
     assert queue.add("n2", [900, 901], [b"x", b"y"], 0.0) is None
 
 

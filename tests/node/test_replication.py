@@ -462,7 +462,7 @@ def test_entries_at_the_batch_limit_travel_whole() -> None:
     data = envelope(1, register("user", padding))
     assert len(data) <= requests_module.MAX_COMMAND_BYTES
     for number in range(100):
-        assert node.execute(1000 + number, register(f"user{number}", padding), 60.0)
+        assert node.execute(1000 + number, register(f"user{number}", padding), 60.0, scope=f"u{number}")
     assert table.run(5.0, lambda: len(node.answers) >= 101)
     sizes = [len(command) for command, _, _ in leader.journal.entries]
     assert max(sizes) > requests_module.MAX_BATCH_BYTES

@@ -95,9 +95,16 @@ class HarnessNode(SteppedMember):
         super().turned(applied)
 
     def execute(
-        self, request_id: int, command: Command, timeout_seconds: float = 5.0, key: str | None = None
+        self,
+        request_id: int,
+        command: Command,
+        timeout_seconds: float = 5.0,
+        key: str | None = None,
+        scope: str = "x",
     ) -> bool:
-        return self.alive.execute(request_id, envelope(request_id, command, key=key), timeout_seconds)
+        return self.alive.execute(
+            request_id, envelope(request_id, command, scope=scope, key=key), timeout_seconds
+        )
 
 
 class Table(SteppedCluster[HarnessNode]):

@@ -1,0 +1,135 @@
+"""What commands cost to apply, as the leader measures it. `node.raft.proposals.ProposalQueue` admits commands to the log by these costs.
+
+Nothing here is replicated, so it may use a clock. A command costs the CPU time that it took, or the work that its rule charged if that is
+more. So a rule that forgets to charge is still measured, and the simulator, whose clock stands still while an entry is applied, gets
+deterministic costs.
+
+Costs are kept by account, command type and size class. An estimate rises at once and falls slowly. The *window* limits how many such commands
+may be in flight. Like TCP's congestion window it starts small, grows only as far as it is used, and starts over after a pause (RFC 5681,
+4.1; RFC 7661). So cheap commands sent one by one earn no right to a burst.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable
+
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.dispatch import RULES
+from deskraft.statemachine.protocol import decode_envelope
+
+WORK_SECONDS = 1e-6  # of one unit of `ApplyContext.work`
+UNKNOWN_SECONDS = 0.001  # assumed for a command type that no account has sent yet
+DECAY = 0.9  # of an estimate's excess over the measured cost, for each command
+INITIAL_WINDOW = (
+    2  # commands of one account and type in flight, until they are measured; always, for bulk commands
+)
+MAX_WINDOW = 256
+WINDOW_GROWTH = 4  # times the number that were in flight
+WINDOW_IDLE_SECONDS = 1.0  # after so long without a command, the window starts over
+MAX_COST_ROWS = 20_000  # beyond it: the least recently used row is dropped, and counts as not measured
+
+
+class Cost:
+    """The estimate for the commands of one account, type and size class."""
+
+    __slots__ = ("account", "bulk", "in_flight", "measured_at", "seconds", "shared", "window")
+
+    def __init__(self, account: str, *, bulk: bool, shared: Cost | None = None) -> None:
+        self.account = account
+        self.bulk = bulk
+        self.shared = shared  # the average over all accounts
+        self.seconds: float | None = None  # None until measured
+        self.window = INITIAL_WINDOW
+        self.in_flight = 0
+        self.measured_at = 0.0
+
+    def estimate(self) -> float:
+        """Seconds that the next command is expected to take."""
+        if self.seconds is not None:
+            return self.seconds
+        return UNKNOWN_SECONDS if self.shared is None else self.shared.estimate()
+
+    def has_room(self, now: float) -> bool:
+        """Whether the window admits another command."""
+        if not self.in_flight and now > self.measured_at + WINDOW_IDLE_SECONDS:
+            self.window = INITIAL_WINDOW
+        return self.in_flight < self.window
+
+    def record(self, count: int, seconds: float, now: float) -> None:
+        """`count` commands, which still count as in flight, took `seconds` together."""
+        mean = seconds / count
+        self.seconds = max(mean, _moved(self.seconds, mean, count))
+        self.measured_at = now
+        if not self.bulk:
+            self.window = min(MAX_WINDOW, max(self.window, WINDOW_GROWTH * self.in_flight))
+        if self.shared is not None:
+            self.shared.seconds = _moved(self.shared.seconds, mean, count)
+
+
+def _moved(average: float | None, mean: float, count: int) -> float:
+    return mean if average is None else mean + (average - mean) * DECAY**count
+
+
+class CostTable:
+    """The estimates of the accounts that wrote most recently."""
+
+    def __init__(self) -> None:
+        self._rows: OrderedDict[tuple[str, type, int], Cost] = OrderedDict()
+        self._shared: dict[tuple[type, int], Cost] = {}
+        self._malformed = Cost("", bulk=False)
+
+    def __len__(self) -> int:
+        return len(self._rows)
+
+    def row(self, data: bytes) -> Cost:
+        """The estimate for an encoded envelope.
+
+        Without a session the caller chooses the scope, as in `login:ann`, so all scopes of one prefix count as one account. Each of the
+        nodes' own tasks has a prefix to itself.
+        """
+        try:
+            envelope = decode_envelope(data)
+        except ValueError:
+            return self._malformed
+        account = envelope.scope if envelope.session_id else ":" + envelope.scope.partition(":")[0]
+        kind, size_class = type(envelope.command), len(data).bit_length()
+        key = (account, kind, size_class)
+        if (cost := self._rows.get(key)) is not None:
+            self._rows.move_to_end(key)
+            return cost
+        bulk = RULES[kind].bulk
+        if (shared := self._shared.get((kind, size_class))) is None:
+            shared = self._shared[kind, size_class] = Cost("", bulk=bulk)
+        cost = self._rows[key] = Cost(account, bulk=bulk, shared=shared)
+        if len(self._rows) > MAX_COST_ROWS:
+            self._rows.popitem(last=False)
+        return cost
+
+
+class EntryMeter:
+    """Measures the commands of one entry, as the observer of `statemachine.steps.Steps`."""
+
+    __slots__ = ("_clock", "_position", "_started_at", "_work", "expiring", "over_budget", "seconds")
+
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
+        self._position: int | None = None
+        self._started_at = 0.0
+        self._work = 0
+        self.seconds: dict[int, float] = {}  # by position
+        self.over_budget: set[int] = set()  # positions at which the entry's work budget was spent
+        self.expiring = False  # see `ApplyContext.expiring`
+
+    def observe(self, context: ApplyContext, position: int | None) -> None:
+        """The command at `position` starts, or with None something else; the previous one has ended."""
+        self.expiring = context.expiring
+        if position is None and self._position is None:
+            return
+        now = self._clock()
+        if self._position is not None:
+            charged = (context.work - self._work) * WORK_SECONDS
+            self.seconds[self._position] = max(now - self._started_at, charged)
+            if not context.may_start:
+                self.over_budget.add(self._position)
+        self._position, self._started_at, self._work = position, now, context.work
