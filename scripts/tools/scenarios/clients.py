@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from deskraft.node.raft import command_costs, engine, proposals
 from deskraft.node.raft import core as core_module
-from deskraft.node.raft import engine
 from deskraft.node.raft.core import Core
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
@@ -121,9 +121,11 @@ def read(play: Play, member: str, read: str) -> None:
 
 @_sentence("a leader may have {number} entries in flight")
 def in_flight(play: Play, number: int) -> None:
-    """Commands that arrive beyond this limit share the next entry."""
+    """Commands that arrive beyond this limit share the next entry. Admission control holds none back."""
     play.world.patch(core_module, "MAX_ENTRIES_IN_FLIGHT", number)
     play.world.patch(core_module, "UNSPACED_ENTRIES", number)
+    play.world.patch(command_costs, "INITIAL_WINDOW", command_costs.MAX_WINDOW)
+    play.world.patch(proposals, "ACCOUNT_SECONDS", 10)
 
 
 @_sentence("restart {member} with appends of about {number} bytes")
