@@ -22,12 +22,14 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.retry_share import KINDS_WITH_SHARES, RetryShare
 from deskraft.node.delivery.transports import Delivered, PermanentFailure, Rejected, Result, Retry
 from deskraft.statemachine.delivery.sinks.letters import PendingRetry
 from deskraft.statemachine.delivery.sinks.model import HoldBack, MoveToDeadLetter, Settle, Sink
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.limits import MAX_HELD_EVENTS, MAX_SETTLED_ROWS, MAX_WHY_CHARS
 from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.state import State
 
 MAX_AHEAD = 256  # wanted events after the cursor; beyond, the sink has to take some first
@@ -38,6 +40,7 @@ RETRY_BASE_MS, RETRY_GROWTH, RETRY_CAP_MS = 5_000, 3, 6 * 3600 * 1000
 AWAY_BASE_SECONDS, AWAY_CAP_SECONDS = 1.0, 60.0
 JITTER = (0.8, 1.2)  # of every pause, so that sinks that failed together do not come back together
 LAZY_EVENTS = 2_000
+OVER_SHARE = "not retried: too many events of this account failed, and others were waiting"
 
 Wants = Callable[[Sink, EventPosition, Event, State], bool]
 
@@ -79,6 +82,7 @@ class SinkScheduler:
         self._gone = ""
         self._held_known: tuple[int, int] = (-1, -1)
         self._held_order: list[tuple[EventPosition, str]] = []
+        self._share = RetryShare()
 
     @property
     def in_flight(self) -> int:
@@ -111,6 +115,10 @@ class SinkScheduler:
         if sink.state != "active":
             return []
         self._examine(state, sink, through, wants)
+        if _is_full(state, sink):
+            self._share.look_ahead(
+                state.feed, sink.cursor, through, lambda position, event: wants(sink, position, event, state)
+            )
         starting: list[Flight] = []
         if max_in_flight is not None:
             self._width = min(self._width, max_in_flight)
@@ -221,6 +229,10 @@ class SinkScheduler:
         included = self._settle_held(state.outbox.held[sink.id], sheet)
         cursor = self._settle_ahead(sink, sheet, included)
         active = sink.state == "active"
+        if active and not self._trouble and not sheet.rows and _is_full(state, sink):
+            for row in self._share.excess(state.outbox.held[sink.id], cursor)[:MAX_SETTLED_ROWS]:
+                if row.place not in self._flying:
+                    sheet.buried.append(MoveToDeadLetter(row.place, row.attempts, OVER_SHARE))
         trouble = self._trouble if active else ""
         if not (
             sheet.rows
@@ -326,6 +338,15 @@ class _SettlementBuilder:
         pause_ms = max(int(pause_ms * self._rng.uniform(*JITTER)), result.after_ms or 0)
         self.held.append(HoldBack(flight.place, flight.attempt, self.now_ms + pause_ms, why))
         return True
+
+
+def _is_full(state: State, sink: Sink) -> bool:
+    """Whether the table of retries is full, and accounts have shares of it. Older rules would let one push out the others' dead letters."""
+    return (
+        state.version >= SHARES_VERSION
+        and sink.kind in KINDS_WITH_SHARES
+        and len(state.outbox.held[sink.id]) >= MAX_HELD_EVENTS
+    )
 
 
 def _line(text: str) -> str:

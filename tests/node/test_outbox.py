@@ -21,10 +21,11 @@ from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.delivery.sinks import rules
-from deskraft.statemachine.delivery.sinks.model import ReplayLetters, SetSink
+from deskraft.statemachine.delivery.sinks.model import ReplayLetters, SetSink, SinkKind
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
+from deskraft.statemachine.shares import SHARES_VERSION
 from scripts.tools.members.outbox_world import HANGS, Desk, book, misordered, wanted, with_hooks
-from scripts.tools.model.builders import World
+from scripts.tools.model.builders import FREE_CELL, HOUR, World
 
 
 def test_what_happens_is_told_once_and_settled() -> None:
@@ -226,6 +227,37 @@ def test_a_dead_sink_delays_no_other_and_its_memory_is_bounded(monkeypatch: pyte
     assert len(world.state.outbox.held["failing"]) == 20
     assert world.state.outbox.sinks["failing"].cursor < wanted(world, (0, 0))[40], "its cursor has stopped"
     assert world.state.outbox.sinks["well"].delivered == 720
+
+
+@pytest.mark.parametrize("kind", ["mail", "webhook"])
+def test_failing_events_of_one_account_do_not_stop_a_sink(
+    monkeypatch: pytest.MonkeyPatch, kind: SinkKind
+) -> None:
+    """Bob's event is behind more of Ann's than the scheduler reads ahead. A webhook has no shares: its events all wait."""
+    monkeypatch.setattr(dispatch_module, "MAX_HELD_EVENTS", 20)
+    monkeypatch.setattr(dispatch_module, "MAX_AHEAD", 16)
+    monkeypatch.setattr(rules, "MAX_HELD_EVENTS", 20)
+    world = with_hooks("webhook") if kind == "webhook" else World()
+    world.state.version = SHARES_VERSION
+    outbox = world.state.outbox
+    desk = Desk(
+        world,
+        lambda sent: Retry("450") if "ann" in story_of(sent.event).users else Delivered(),
+        wants={kind: lambda _sink, _position, event, _state: hasattr(event, "booking")},
+    )
+    desk.run(1)
+    failing = [book(world) for _ in range(60)]
+    desk.run(30)
+    assert (len(outbox.held[kind]), len(outbox.dead_letters[kind])) == (20, 0), "no other account waits"
+    booked = world.book("of-bob", "A1", FREE_CELL - HOUR, user="bob")
+    assert booked.ok
+    desk.run(30)
+    if kind == "webhook":
+        assert (desk.heard, outbox.dead_letters[kind]) == ([], {})
+        return
+    assert desk.heard == [(kind, (booked.index, booked.position))]
+    assert sorted([*outbox.held[kind], *outbox.dead_letters[kind]]) == failing
+    assert list(outbox.held[kind])[:10] == failing[:10]
 
 
 def test_unwanted_events_move_the_cursor_lazily() -> None:

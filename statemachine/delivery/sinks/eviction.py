@@ -32,7 +32,7 @@ def evict_fairly(tables: Tables, context: ApplyContext, sink_id: str) -> int:
     context.work += LETTER_WORK * len(letters)
     by_account: dict[str, deque[tuple[int, EventPosition]]] = {}
     for age, (position, letter) in enumerate(letters.items()):
-        by_account.setdefault(_account_of(letter.event), deque()).append((age, position))
+        by_account.setdefault(account_of(letter.event), deque()).append((age, position))
     ranking = [(-len(own), own[0], account) for account, own in by_account.items()]
     heapify(ranking)
     for _ in range(excess):
@@ -44,7 +44,7 @@ def evict_fairly(tables: Tables, context: ApplyContext, sink_id: str) -> int:
     return excess
 
 
-def _account_of(event: Event) -> str:
+def account_of(event: Event) -> str:
     """Whom an event is charged to. A notice to an attendee is charged to the organiser."""
     record = next(filter(None, (getattr(event, name, None) for name in _OWNED_RECORDS)), event)
     return str(getattr(record, "user_id", ""))
