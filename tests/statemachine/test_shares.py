@@ -1,15 +1,21 @@
-"""One account takes all that it can of a shared limit, and another is still served. `tests/test_declared_shares.py` lists the limits."""
+"""One account takes all that it can of a shared limit, and another is still served. `tests/docs/test_declared_shares.py` lists the limits."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import AbstractContextManager
+from hashlib import sha256
 from itertools import count
 
 import pytest
 
 from deskraft.statemachine.accounts.choices.model import Follow, ShowTo
-from deskraft.statemachine.accounts.registration.model import RegisterUser
+from deskraft.statemachine.accounts.registration.model import (
+    AskToRegister,
+    RegisterUser,
+    RegistrationRule,
+    SetRegistration,
+)
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
 from deskraft.statemachine.booking.approval.closures import mark_closed
@@ -30,6 +36,7 @@ from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, Space
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.derived import differences
 from scripts.tools.small_limits import limited
+from tests.statemachine.test_access_tokens import make as make_token
 from tests.statemachine.test_groups import change
 from tests.statemachine.test_outbox import HOOK, settle, sink_of
 from tests.statemachine.test_passes import TEAM, selling
@@ -263,3 +270,23 @@ def test_many_pending_moves_do_not_hide_a_closure_from_others(version: int, fair
     with small(MAX_PENDING_CHANGES_EXAMINED=3):
         mark_closed(state, context, "hq", lambda _days: [(FREE_CELL, FREE_CELL + HOUR)])
     assert state.requests.open["ann3"].approved_closed == fair
+
+
+def test_a_user_has_a_share_of_the_tokens_until_blocked() -> None:
+    office = Office()
+    with small(MAX_TOKENS=3, MAX_TOKENS_PER_USER=2):
+        assert [make_token(office, f"eve{number}", "eve").ok for number in range(3)] == [True, True, False]
+        assert [make_token(office, f"ann{number}").ok for number in range(2)] == [True, False]
+        office.block("eve")
+        assert make_token(office, "ann1").ok
+
+
+def test_a_client_address_has_a_share_of_the_invitations() -> None:
+    office = Office()
+    assert office.do(SetRegistration(RegistrationRule(by_mail=True)), session="s-root").ok
+    for number, network in enumerate(["greedy"] * 60 + ["other"]):
+        name = f"user{number}"
+        assert office.do(
+            AskToRegister(name, sha256(name.encode()).digest(), f"{name}@example.org", "en", network)
+        ).ok
+    assert list(office.state.registration.invitations) == [f"user{number}" for number in (*range(50), 60)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from scripts.tools.reference.shares import shares
 from scripts.tools.reference.source import PACKAGES, comment_at, module_at, sources, table
 
 CONSTANT = re.compile(r"([A-Z][A-Z_]+)(?:: \w+)? = ")
@@ -38,6 +39,7 @@ def limits() -> Iterator[str]:
         "The limits of `statemachine` are part of the log's format. "
         "The number of bookings is not limited: past ones move to the archive on disk."
     )
+    yield from shares()
     for package in PACKAGES:
         yield f"## {package}"
         rows = [row for path in sources() if path.startswith(f"{package}/") for row in _rows(path)]

@@ -1,0 +1,240 @@
+"""Says of every limit whether accounts share it, and what keeps one of them from taking it all. The page of limits prints this.
+
+`tests/docs/test_declared_shares.py` fails for a limit that is not here. A limit of `statemachine/limits.py` is written by its name, and
+any other `MAX_…` as `module.NAME`, with as much of the module's path as makes it unique.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from scripts.tools.reference.source import quoted, table
+
+
+class Share(NamedTuple):
+    """Limits that members fill together, one account's share, what a block does to it, and the test that fills it."""
+
+    limits: str
+    share: str
+    when_blocked: str
+    test: str
+
+
+_OWN_TESTS = "statemachine/test_shares.py::"
+SHARES = (
+    Share(
+        "MAX_MEETINGS_PER_MEMBER",
+        "An organiser has as many of a member's lists as stay free (`MEETING_SHARE`)",
+        "They no longer count",
+        _OWN_TESTS + "test_an_organiser_gets_half_of_a_colleagues_meetings",
+    ),
+    Share(
+        "MAX_ATTENDEES_IN_ALL",
+        "A part of what is free (`ATTENDEE_SHARE`)",
+        "They no longer count",
+        _OWN_TESTS + "test_an_organiser_gets_a_share_of_all_attendees",
+    ),
+    Share(
+        "MAX_CLIENT_KEYS",
+        "A part of what is free (`KEY_SHARE`), up to `MAX_KEYS_PER_SCOPE`",
+        "Deleted",
+        "statemachine/test_apply.py::test_those_who_take_most_leave_room_for_others",
+    ),
+    Share(
+        "MAX_WAITING_PER_SLOT MAX_WAITING_PER_DAY MAX_WAITING",
+        "`MAX_WAITING_PER_USER`",
+        "Entries give way to new ones for the same space and day",
+        _OWN_TESTS + "test_a_user_cannot_fill_the_waitlist_of_a_slot",
+    ),
+    Share(
+        "MAX_FOLLOWERS",
+        "One",
+        "Gives way to a new follower",
+        _OWN_TESTS + "test_a_blocked_follower_gives_way",
+    ),
+    Share(
+        "MAX_LEDGER_LINES MAX_LEDGER_LINES_PER_HOLDER",
+        "Beyond `LEDGER_LINES_SHARE`, a user replaces their own lines",
+        "Kept, as a record",
+        _OWN_TESTS + "test_ledger_lines_of_one_account_push_out_only_its_own",
+    ),
+    Share(
+        "MAX_DEAD_LETTERS",
+        "The account with the most loses its oldest",
+        "Kept, as a record",
+        _OWN_TESTS + "test_dead_letters_of_one_account_push_out_only_its_own",
+    ),
+    Share(
+        "MAX_HELD_EVENTS",
+        "For email and push, half while another account's event waits. Other sinks have one receiver, whose failures no member chooses",
+        "Kept until delivered or given up",
+        "node/test_outbox.py::test_failing_events_of_one_account_do_not_stop_a_sink",
+    ),
+    Share(
+        "MAX_AUDIT_RECORDS",
+        "The actor with the most loses their oldest",
+        "Kept, as a record",
+        "statemachine/test_audit.py::test_nobody_flushes_the_records_of_others",
+    ),
+    Share(
+        "ACCOUNT_RECORDS_PER_DAY",
+        "`RECORDS_PER_USER_AND_DAY`",
+        "Kept, as a record",
+        "statemachine/test_security_log.py::test_floods_push_out_nothing_but_themselves",
+    ),
+    Share(
+        "MAX_PENDING_CHANGES_EXAMINED",
+        "The users with the most are left out first",
+        "Kept until the requests lapse",
+        _OWN_TESTS + "test_many_pending_moves_do_not_hide_a_closure_from_others",
+    ),
+    Share(
+        "MAX_CODE_ROWS",
+        "A row for each email: `MAX_ADDRESSES_PER_DAY` and `MAX_GUEST_UPDATES_PER_DAY`",
+        "They end within a day",
+        _OWN_TESTS + "test_moved_meetings_do_not_fill_the_mail_counters",
+    ),
+    Share(
+        "MAX_TOKENS",
+        "`MAX_TOKENS_PER_USER`",
+        "Revoked",
+        _OWN_TESTS + "test_a_user_has_a_share_of_the_tokens_until_blocked",
+    ),
+    Share(
+        "hub.MAX_STREAMS",
+        "`MAX_STREAMS_PER_USER`; half for all anonymous readers",
+        "Closed",
+        "api/test_limits.py::test_streams_of_one_user",
+    ),
+    Share(
+        "turns.MAX_READS",
+        "Callers take turns, and one without a read is still let in",
+        "Ends with the requests",
+        "node/test_archive_upkeep.py::test_a_flood_of_one_caller_keeps_nobody_out",
+    ),
+    Share(
+        "password_hashing.MAX_WAITING",
+        "Client addresses take turns, and the one with the most gives way",
+        "Ends with the requests",
+        "api/test_accounts.py::test_one_address_does_not_starve_the_others",
+    ),
+    Share(
+        "aiohttp_server.MAX_CONNECTIONS",
+        "Half for one client address, unless it is local or a trusted proxy",
+        "Not counted by account",
+        "api/test_limits.py::test_connections_of_one_address",
+    ),
+    Share(
+        "MAX_INVITATIONS",
+        "Half for those that people request, and `MAX_CODES_PER_NETWORK` for one client address",
+        "Not counted by account",
+        _OWN_TESTS + "test_a_client_address_has_a_share_of_the_invitations",
+    ),
+)
+
+# Limits that one account or client can still fill, and what others then lose.
+NO_SHARE = {
+    "FEED_EVENTS_KEPT": "A stream or sink that is this far behind misses the oldest events, whoever caused the newer ones",
+    "MAX_EXPENDABLE_RECORDS": "The security log loses the oldest records of `overflow` or `anonymous`; the other chains lose none",
+    "MAX_CODES_PER_ADDRESS": "The mailbox gets no more codes or guest invitations that day",
+    "MAX_CODES_PER_NETWORK": "Others at that client address get no codes or reset links that day. Requests without a log-in can use all of it",
+    "MAX_DECLINED": "The oldest opt-outs end early. One account needs about 100 days of emails to its own mailboxes for that",
+    "MAX_USERS": "With open registration and no daily limit per network, nobody else can register",
+    "MAX_USED_FLOWS": "A replay of another user's single sign-on is refused only by the provider",
+    "MAX_FAILURE_ROWS login_throttle.MAX_KEPT_KEYS": "Clients at many addresses can push out the counts of failed log-ins",
+    "relying_party.MAX_PROVIDER_CONNECTIONS": "Other single sign-ons wait",
+    "aiohttp_server.MAX_BEGINNING loading_responses.MAX_CONNECTIONS": "Other new connections are closed",
+    "access_log.MAX_WAITING": "Lines of the access log are counted instead of written",
+    "proposals.MAX_PENDING proposals.MAX_QUEUED proposals.MAX_QUEUED_BYTES": (
+        "Other writes get `overloaded`. Accounts are served in turn, but the space in the queue is not divided"
+    ),
+    "read_index.MAX_UNDER_WAY": "Other reads wait for the next round",
+    "sink_scheduler.MAX_AHEAD sink_scheduler.MAX_WIDTH": "Events are delivered in the order of the log, so later ones wait",
+}
+
+NOT_SHARED = {
+    "one row for an account, or one for each provider": """
+        MAX_ENROLLED_USERS MAX_IDENTITIES MAX_APPLICANTS MAX_CALENDARS MAX_NOTIFICATIONS
+    """,
+    "of one account, or of something that it owns": """
+        MAX_KEYS_PER_SCOPE REFUSALS_KEPT_PER_SCOPE RECOVERY_CODES FREE_WRONG_CODES MAX_TOKEN_SCOPES MAX_TOKEN_SPACES MAX_COMING_RELEASES
+        MAX_RELEASES MAX_FAVOURITES MAX_DEVICES MAX_DEPUTIES MAX_COLLEAGUES RECORDS_PER_USER_AND_DAY MAX_STEPS_PER_BOOKING MAX_ATTENDEES
+        MAX_ADDRESSES_PER_DAY MAX_GUEST_UPDATES_PER_DAY MAX_DECLINED_SEATS newest.MAX_USER_BYTES availability.MAX_PERSONAL_BYTES
+        aiohttp_server.MAX_QUEUED_BYTES proposals.MAX_ACCOUNT_BATCH proposals.MAX_BUSY_OUTCOMES command_costs.MAX_WINDOW
+    """,
+    "filled only by administrators, staff or the cluster": """
+        MAX_INVITATION_USES MAX_MAIL_DOMAINS MAX_PROVIDERS MAX_BREAK_GLASS MAX_SERVICE_ACCOUNTS MAX_ASSIGNMENTS MAX_ASSIGNMENTS_PER_SPACE
+        MAX_ASSIGNMENTS_PER_SEAT MAX_KIOSKS_PER_SPACE MAX_ALL_PICTURES_BYTES MAX_UNUSED_PICTURE_PARTS MAX_PICTURES MAX_GROUPS
+        MAX_GROUP_MEMBERS ADMIN_RECORDS_PER_DAY MAX_PENDING_CHANGES MAX_ZONE_DATA_KEPT MAX_PASS_ACCOUNTS MAX_PASS_LOTS MAX_SINKS
+        MAX_WEBHOOK_TYPES MAX_DATA_KEYS MAX_SIGNING_KEYS MAX_BACKUPS_KEPT MAX_SPACES MAX_SEATS_PER_SPACE MAX_OWN_POLICIES MAX_ZONES
+        MAX_DAY_PARTS MAX_SEAT_FIELDS MAX_FIELD_OPTIONS MAX_OUTAGES sinks.rules.MAX_KEYS concurrency_limits.MAX_REPORTS
+    """,
+    "the size of one value, request, response or step": """
+        MAX_PROOF_BITS MAX_IMPORT_BOOKINGS_EXAMINED MAX_PICTURE_BYTES MAX_LARGE_PICTURE_BYTES MAX_PICTURE_PARTS MAX_FAILURES_NOTED
+        MAX_BOOKING_SLOTS MAX_AFFECTED MAX_GIVEN_UP MAX_BOOKING_CELLS MAX_BASKET_ITEMS MAX_SERIES_BOOKINGS MAX_IMPORTED ARCHIVE_SEGMENT_ROWS
+        MAX_PASS_AMOUNT MAX_MONTH MAX_GROUP_CHANGES MAX_FIELD_NUMBER MAX_CONDITIONS MAX_CLOSING_RANGES MAX_ZONE_OFFSETS MAX_LINE_WINDOWS
+        MAX_PLACE MAX_ROOM_CAPACITY MAX_PLAN_SIZE MAX_GRID_WINDOWS MAX_WINDOW_SLOTS MAX_CELL MAX_KEYS_COUNTED MAX_FINGERPRINT_BYTES
+        MAX_SETTLED_ROWS MAX_ALTERNATIVES_SAME_SEAT MAX_ALTERNATIVES_OTHER_SEATS ALTERNATIVES_REACH_CELLS MAX_SEATS_EXAMINED
+        checks.MAX_COUNTER login_throttle.rules.MAX_COUNT sessions.rules.MAX_FORGOTTEN_KEYS sinks.rules.MAX_COUNTED_ATTEMPTS
+        frames.MAX_BODY_BYTES bookings.MAX_DAY_TUPLE segments.MAX_BLOCK_BYTES transfer.MAX_ARCHIVE_CHUNK_BYTES icalendar.MAX_SEQUENCE
+        sink_scheduler.MAX_ATTEMPTS smtp_oauth.MAX_RESPONSE_BYTES webhook.MAX_BODY_BYTES proposals.MAX_COMMAND_BYTES
+        proposals.MAX_BATCH_COMMANDS proposals.MAX_BATCH_BYTES client_credentials.MAX_FORM_BYTES passkeys.MAX_CREDENTIAL_BYTES
+        routes.MAX_LOGIN_ATTEMPTS relying_party.MAX_ANSWER_BYTES handlers.MAX_RESOLUTIONS password_strength.MAX_BYTES
+        password_strength.MAX_KNOWN_WORDS password_strength.MAX_STAND_INS history.MAX_SEARCHES short_routes.MAX_SEATS_SEARCHED
+        people_search.MAX_MATCHES routes.MAX_RECENT_BOOKINGS search.MAX_OFFERED recurrence.MAX_INTERVAL recurrence.MAX_PASSED_OVER
+        routes.MAX_DAYS_GIVEN_UP suggestions.MAX_SUGGESTED client_address.MAX_HOPS endpoint.MAX_LIMIT endpoint.MAX_BODY_BYTES
+        fingerprints.MAX_SPELLINGS fingerprints.MAX_SPELLED_BYTES local_time.MAX_SLOTS icalendar.MAX_EVENTS routes.MAX_FILTER_WORDS
+        join.MAX_ANSWER_BYTES process.MAX_LINE_BYTES schemas.MAX_SEATS_BODY_BYTES schemas.MAX_POLICY static_site.MAX_PRELOADED_PICTURE_BYTES
+    """,
+    "a cache: what is pushed out is made again": """
+        newest.MAX_READ_AHEAD_SESSIONS segments.MAX_KEPT_TABLES push_encryption.MAX_TOKENS content.MAX_KEPT_BYTES lookup.MAX_INDEXES
+        static_site.MAX_FETCHED push.MAX_REMEMBERED command_costs.MAX_COST_ROWS proposals.MAX_BUSY_IDS
+    """,
+    "the largest holder is cut off, or eviction only helps the one evicted": """
+        aiohttp_server.MAX_UNSENT_BYTES rate_limit.MAX_ADDRESSES
+    """,
+}
+
+# Names that say it themselves: a duration, the length of a text, a step of work, a part of a response, a cache, or one account's share.
+SELF_EXPLAINING = re.compile(
+    r"_(MS|SECONDS|MINUTES|HOURS|DAYS|MONTHS|CHARS|CHARACTERS|DIGITS|OCTETS|PIXELS|PER_ENTRY|STEP|WORK|AT_ONCE|SHOWN|LISTED|TRIED"
+    r"|PER_USER|PER_ACCOUNT|SHARE)$|\bMAX_(REMEMBERED_|CACHED_|SCANNED|EXAMINED|EXPORTED)"
+)
+# Modules that only operators, administrators and other nodes reach.
+NOT_FOR_MEMBERS = re.compile(
+    r"node\.(config|storage|transport|snapshot_transfer|raft\.(?!proposals|read_index|command_costs))|api\.spaces\.(imports|pictures)\."
+)
+
+
+def declared() -> list[str]:
+    """Every name in the tables above, as often as it is there."""
+    return " ".join([*(row.limits for row in SHARES), *NO_SHARE, *NOT_SHARED.values()]).split()
+
+
+def problems(limits: Iterable[str], names: Iterable[str]) -> list[str]:
+    """What is wrong with these declared `names`, given all `limits` by their dotted paths."""
+    unanswered = {
+        path for path in limits if not SELF_EXPLAINING.search(path) and not NOT_FOR_MEMBERS.match(path)
+    }
+    faults = []
+    for name in names:
+        suffix = f".{name}" if "." in name else f"statemachine.limits.{name}"
+        matches = {path for path in unanswered if path.endswith(suffix)}
+        if len(matches) != 1:
+            faults.append(f"{name} must be declared once and name one limit")
+        unanswered -= matches
+    return faults + [f"{path} is not in scripts/tools/reference/shares.py" for path in sorted(unanswered)]
+
+
+def shares() -> Iterator[str]:
+    """The sections on shared limits."""
+    yield "## Shared limits"
+    yield "Members fill these together, and each account has a share. The shares of meetings, deliveries and ledgers begin with version 4."
+    rows = [(quoted(row.limits.split()), row.share, row.when_blocked) for row in SHARES]
+    yield table(("Limit", "One account's share", "When the account is blocked"), rows)
+    yield "These have no share for each account. Nor is the number of bookings limited, except by a space's policies."
+    yield table(
+        ("Limit", "When it is reached"), [(quoted(key.split()), why) for key, why in NO_SHARE.items()]
+    )
