@@ -11,7 +11,12 @@ A command that has started is carried out whole. Only what follows from it, serv
 goes on in later entries (`booking/waitlist/rechecks.py`). A command that is not started gets `busy`, which is not remembered: the node that took
 the request sends it again. The first command of each kind in an entry always starts, as do those without a session.
 
-The one exception: while more sessions and tokens have expired than one entry deletes, every command gets `busy`, so no rule sees one.
+From version 4 on the stores charge for the rows that they scan (`store/scan_meter.py`), whether or not the command is then refused. A rule
+adds only what it computes itself; in version 3 that is all that counts. `tests/statemachine/test_charges.py` compares both with the
+instructions that each command executes.
+
+Expired rows are deleted a bounded number at a time, outside the allowances. From version 4 on, rules treat the rest as absent
+(`Tables.is_expired`). In version 3, every command gets `busy` while expired sessions or tokens are left.
 """
 
 from __future__ import annotations
@@ -20,6 +25,8 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.limits import COMMAND_WORK, ENTRY_WORK
 
 BOUNDED_VERSION = 3  # the version since when an entry has a budget
+METERED_VERSION = 4  # the version since when the stores charge for their scans
+LAZY_EXPIRY_VERSION = 4  # the version since when rules run while expired rows await deletion
 BYTES_PER_WORK = 8  # of an envelope: decoding and validating it
 
 

@@ -45,7 +45,7 @@ def why_not(tables: Tables, envelope: Envelope, rule: Rule) -> Code | None:
     accounts, user_id = tables.accounts, envelope.scope
     session = accounts.session(envelope.session_id)
     # The key's scope must be the session's user, so that the actor spends only their own key quota.
-    if session is None or session.user_id != user_id:
+    if session is None or session.user_id != user_id or tables.is_expired(session.expires_at_ms):
         return "unauthenticated"
     if accounts.standings and users.must_change_password(tables, user_id) and not rule.with_one_time_password:
         return "password-change-needed"

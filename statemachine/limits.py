@@ -114,8 +114,10 @@ ENTRY_WORK = 7_000
 COMMAND_WORK = 150  # work of an ordinary command that does not count against its entry's budget
 MAX_REFITTED_AT_ONCE = 1_000  # waitlist entries adapted at once to a changed space; later entries do the rest
 EXPIRED_KEYS_PER_ENTRY = 3_000  # idempotency keys of each class; the rest are deleted by the next entries
-# Expired sessions and access tokens deleted by one entry; commands wait for the rest.
+# Expired sessions and access tokens deleted by one entry; in version 3, commands wait for the rest.
 EXPIRED_SESSIONS_PER_ENTRY = 1_000
+# Expired rows of each other table that one entry deletes, such as invitations, reset links and throttle keys.
+EXPIRED_ROWS_PER_ENTRY = 1_000
 ERASED_DEPUTIES_PER_ENTRY = 1_000  # lists of deputies from which one entry removes an erased user
 REPORTS_PER_ENTRY = 2_000  # subscribers to the monthly report; the leader sends another command for the rest
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body

@@ -23,7 +23,7 @@ from hashlib import blake2b
 from msgspec import Struct
 
 from deskraft.statemachine import dispatch, upkeep
-from deskraft.statemachine.budget import BOUNDED_VERSION, CommandBudget
+from deskraft.statemachine.budget import BOUNDED_VERSION, METERED_VERSION, CommandBudget
 from deskraft.statemachine.limits import (
     MAX_FINGERPRINT_BYTES,
     MAX_KEY_CHARS,
@@ -89,6 +89,7 @@ class State(Queries):
         else:
             context = ApplyContext(index, max(self.now_ms, batch.stamp_ms))
             steps.begin_entry(context, len(batch.envelopes))
+            self.meter.context = context if self.version >= METERED_VERSION else None
             upkeep.before_commands(self, context, batch, payload)
             budget = CommandBudget(context)
             for position, data in enumerate(batch.envelopes):
@@ -113,7 +114,7 @@ class State(Queries):
         steps.end_steps()
         self.feed.extend(index, context.events)
         self.digest = self._next_digest(payload, [result[3] for result in results])
-        steps.context = None
+        steps.context = self.meter.context = None
         return Applied(results, context.events, context.work)
 
     def _refuse_skipped(self, envelope: Envelope, context: ApplyContext) -> Outcome:

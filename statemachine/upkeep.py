@@ -22,7 +22,7 @@ from deskraft.statemachine.booking.rooms import notices as meetings
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded
 from deskraft.statemachine.booking.waitlist.rules import serve_postponed
-from deskraft.statemachine.budget import BOUNDED_VERSION, allow_upkeep
+from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION, allow_upkeep
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.notifications import bursts
 from deskraft.statemachine.delivery.notifications.rules import remind
@@ -67,12 +67,13 @@ def _clean_up(tables: Tables, context: ApplyContext) -> None:
     steps, advanced = tables.steps, context.now_ms > tables.now_ms
     tables.now_ms = context.now_ms
     tables.discarded.free_some()
-    if (advanced or tables.has_expired_rows()) and steps.upkeep(EXPIRY):
+    if (advanced or _has_expired_rows(tables)) and steps.upkeep(EXPIRY):
         tables.expire()
         login_throttle.expire(tables)
         address_consent.expire(tables)
-        context.expiring = tables.version >= BOUNDED_VERSION and tables.accounts.has_expired_access(
-            tables.now_ms
+        context.expiring = (
+            BOUNDED_VERSION <= tables.version < LAZY_EXPIRY_VERSION
+            and tables.accounts.has_expired_access(tables.now_ms)
         )
     if tables.accounts.erasing and steps.upkeep(ERASURE):
         allow_upkeep(context, tables.version)
@@ -80,6 +81,13 @@ def _clean_up(tables: Tables, context: ApplyContext) -> None:
     if (provider_id := tables.sso.removed) is not None and steps.upkeep(UNLINKING):
         allow_upkeep(context, tables.version)
         sso_settings.delete_links(tables, context, provider_id)
+
+
+def _has_expired_rows(tables: Tables) -> bool:
+    return tables.has_expired_rows() or (
+        tables.version >= LAZY_EXPIRY_VERSION
+        and (login_throttle.has_expired(tables) or address_consent.has_expired(tables))
+    )
 
 
 def after_commands(tables: Tables, context: ApplyContext) -> None:
@@ -94,7 +102,7 @@ def due_ms(tables: Tables) -> int | None:
     if (
         (tables.accounts.erasing and ERASURE not in suspended)
         or (tables.sso.removed is not None and UNLINKING not in suspended)
-        or (EXPIRY not in suspended and tables.has_expired_rows())
+        or (EXPIRY not in suspended and _has_expired_rows(tables))
     ):
         return tables.now_ms  # the next entries finish a deletion
     first = tables.timers.first()

@@ -18,11 +18,11 @@ made first.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
-from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.budget import METERED_VERSION
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
@@ -33,7 +33,6 @@ DECISION_VERSION = 3  # the version since when `decision.py` judges; before it, 
 
 MINUTE_MS = 60_000
 DAY_MS = 24 * 60 * MINUTE_MS
-FEW_DAYS = 8  # the UTC days of a local week
 
 
 def policy_for(tables: Tables, user_id: str, space_id: str, seat_id: str = "") -> Policy | None:
@@ -120,26 +119,19 @@ def horizon_ms(policy: Policy, start_cell: int) -> int:
 
 
 def lookup_work(tables: Tables, policy: Policy, user_id: str, want: BookSeat) -> int:
-    """The work of a check: the user's bookings on the days that the policy looks at."""
-    if policy == NO_POLICY and not tables.spaces.exclusive:
+    """The work of a check: the user's bookings on the days that the policy looks at. From version 4 on the store charges for them."""
+    if tables.version >= METERED_VERSION or (policy == NO_POLICY and not tables.spaces.exclusive):
         return 0
     start_cell, end_cell = range_of(want)
     gap = policy.gap_minutes // CELL_MINUTES
-    near = _days_with_bookings(tables, start_cell - gap, end_cell + gap)
+    near = tables.bookings.days_with_bookings(start_cell - gap, end_cell + gap)
     work = len(near) + len(tables.bookings.live_during(user_id, near))
     if policy.weekly_minutes or policy.monthly_minutes:
-        period = _days_with_bookings(tables, *(want.grid.month if policy.monthly_minutes else want.grid.week))
+        period = tables.bookings.days_with_bookings(
+            *(want.grid.month if policy.monthly_minutes else want.grid.week)
+        )
         work += (len(period) + len(tables.bookings.live_during(user_id, period))) // 4
     return work
-
-
-def _days_with_bookings(tables: Tables, start_cell: int, end_cell: int) -> Sequence[int]:
-    """The UTC days of `[start_cell, end_cell)` in order; of a very long range, only those on which somebody has a booking."""
-    days = days_of(start_cell, end_cell)
-    known = tables.bookings.live_by_day
-    if len(days) <= FEW_DAYS or len(days) <= len(known):
-        return days
-    return sorted(day for day in known if day in days)
 
 
 def answer_due_ms(
@@ -229,7 +221,7 @@ def bookings_of(
     """The user's live bookings that touch `[start_cell, end_cell)`, in whatever space."""
     first_day = start_cell // CELLS_PER_DAY
     leaving_id = "" if leaving is None else leaving.id
-    for day in _days_with_bookings(tables, start_cell, end_cell):
+    for day in tables.bookings.days_with_bookings(start_cell, end_cell):
         for booking_id in tables.bookings.live_on(user_id, day):
             booking = tables.bookings.by_id[booking_id]
             if (

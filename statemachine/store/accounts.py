@@ -21,11 +21,17 @@ from deskraft.statemachine.accounts.users.model import AccountStatus, User
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.limits import RESET_MS
 from deskraft.statemachine.store.discarded import Discarded
-from deskraft.statemachine.store.expiry_queue import ExpiryQueue
+from deskraft.statemachine.store.expiry_queue import ExpiryQueue, expired_keys
 from deskraft.statemachine.store.last_changes import SPACES, LastChanges
 from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.pre_images import LivingViews
+from deskraft.statemachine.store.scan_meter import ScanMeter
 from deskraft.statemachine.store.sso import SsoStore
+
+# Of rewriting one row: rules do that in loops, without an event for each.
+CHOICES_WORK = 6
+STANDING_WORK = 5
+FAILURES_WORK = 4
 
 
 class Sessions(dict[str, Session]):
@@ -44,7 +50,10 @@ class Sessions(dict[str, Session]):
 class AccountStore:
     """Users, groups, standings, sessions, failed log-ins and calendar feeds."""
 
-    def __init__(self, views: LivingViews, changes: LastChanges, sso: SsoStore, discarded: Discarded) -> None:
+    def __init__(
+        self, views: LivingViews, changes: LastChanges, sso: SsoStore, discarded: Discarded, meter: ScanMeter
+    ) -> None:
+        self._meter = meter
         self._discarded = discarded
         self._sso = sso
         self._views = views
@@ -63,7 +72,7 @@ class AccountStore:
         self.choices: dict[str, OwnChoices] = {}  # by user, in the order in which they were made
         self.factors: dict[str, UserFactors] = {}  # by user
         self.factor_policy: list[str] = []  # one of `RequiredOf`; none for "nobody"
-        self.resets: dict[str, PendingReset] = {}  # by user, oldest first
+        self.resets: OrderedDict[str, PendingReset] = OrderedDict()  # by user, oldest first
         # Derived from here on.
         self.user_ids: Pages[str] = Pages()  # in the order in which they came; none is dropped
         self.users_by_login: dict[str, str] = {}
@@ -126,6 +135,7 @@ class AccountStore:
 
     def put_standing(self, standing: AccountStatus) -> None:
         """Set what is special about a user."""
+        self._meter.charge(STANDING_WORK + len(standing.groups))
         self.drop_standing(standing.user_id)  # so that the order is that of the changes
         self.standings[standing.user_id] = standing
         for group_id in standing.groups:
@@ -164,6 +174,7 @@ class AccountStore:
         """Forget what a user has chosen, who wants to hear of them, and that they may book for others, of whom `most` at a time."""
         self.put_choices(OwnChoices(user_id))
         for other_id in (*islice(self.represents.get(user_id, ()), most), *self.followers.get(user_id, ())):
+            self._meter.charge(CHOICES_WORK)
             choices = self.choices.get(other_id)
             if choices is not None:
                 deputies = tuple(each for each in choices.deputies if each != user_id)
@@ -184,6 +195,7 @@ class AccountStore:
 
     def put_login_failures(self, failures: LoginFailures) -> None:
         """Set the failed log-ins under a throttle key: the last ones so far."""
+        self._meter.charge(FAILURES_WORK)
         self.login_failures[failures.key] = failures
         self.login_failures.move_to_end(failures.key)
 
@@ -277,7 +289,7 @@ class AccountStore:
         self._discarded.add(self.tokens, self.tokens_by_hash, self.tokens_by_user, *self.token_ends.heaps())
         self._discarded.add(self.resets, self.resets_by_hash)
         self.tokens, self.tokens_by_hash, self.tokens_by_user = {}, {}, {}
-        self.resets, self.resets_by_hash = {}, {}
+        self.resets, self.resets_by_hash = OrderedDict(), {}
         self.sessions.tokens, self.token_ends = self.tokens, ExpiryQueue(self.tokens)
 
     def put_reset(self, pending: PendingReset) -> None:
@@ -291,10 +303,9 @@ class AccountStore:
         if pending is not None:
             del self.resets_by_hash[pending.secret_hash]
 
-    def expire_resets(self, now_ms: int) -> None:
-        """Forget the links whose time is over by log time."""
-        while self.resets and self.resets[next(iter(self.resets))].asked_at_ms + RESET_MS <= now_ms:
-            self.drop_reset(next(iter(self.resets)))
+    def expired_resets(self, now_ms: int, most: int) -> list[str]:
+        """The users of up to `most` expired password reset links."""
+        return expired_keys(self.resets, lambda link: link.asked_at_ms + RESET_MS, now_ms, most)
 
     def add_calendar(self, feed: CalendarFeed) -> None:
         """Give a user another calendar feed."""
@@ -326,6 +337,18 @@ class AccountStore:
                 self.drop_token(token.id)
             else:
                 return
+
+    def expire_access_of(self, user_id: str, now_ms: int) -> None:
+        """Delete one user's expired sessions and access tokens."""
+        sessions = [self.sessions[session_id] for session_id in self.sessions_by_user.get(user_id, ())]
+        tokens = [self.tokens[token_id] for token_id in self.tokens_by_user.get(user_id, ())]
+        self._meter.walk(len(sessions) + len(tokens))
+        for session in sessions:
+            if session.expires_at_ms <= now_ms:
+                self.drop_session(session)
+        for token in tokens:
+            if token.expires_at_ms <= now_ms:
+                self.drop_token(token.id)
 
     def has_expired_access(self, now_ms: int) -> bool:
         """Whether `expire_access` has something to forget."""

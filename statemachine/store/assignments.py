@@ -12,6 +12,7 @@ from deskraft.statemachine.booking.assignments.days import Period, day_at, reach
 from deskraft.statemachine.booking.assignments.model import Assignment, AssignmentZone
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.scan_meter import ScanMeter
 
 
 def _latest_first(assignment: Assignment) -> tuple[int, str]:
@@ -21,7 +22,8 @@ def _latest_first(assignment: Assignment) -> tuple[int, str]:
 class AssignmentStore:
     """A space has a zone from its first assignment on. `changes` counts the modifications, for caches."""
 
-    def __init__(self) -> None:
+    def __init__(self, meter: ScanMeter) -> None:
+        self._meter = meter
         self.by_id: dict[str, Assignment] = {}  # oldest first
         self.zones: dict[str, AssignmentZone] = {}  # by space
         # Derived. The ids are oldest first.
@@ -75,10 +77,12 @@ class AssignmentStore:
 
     def of_space(self, space_id: str) -> list[Assignment]:
         """Ended ones too, oldest first."""
+        self._meter.walk(len(self.by_space.get(space_id, ())))
         return [self.by_id[each] for each in self.by_space.get(space_id, ())]
 
     def of_user(self, user_id: str) -> list[Assignment]:
         """Ended ones too, oldest first."""
+        self._meter.walk(len(self.by_user.get(user_id, ())))
         return [self.by_id[each] for each in self.by_user.get(user_id, ())]
 
     def of_seat(self, space_id: str, seat_id: str) -> Sequence[Assignment]:

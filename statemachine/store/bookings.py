@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
 from msgspec.structs import asdict, force_setattr, replace
@@ -29,10 +29,12 @@ from deskraft.statemachine.store.never_booked import NeverBookedStore
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.quota_totals import QuotaTotals
+from deskraft.statemachine.store.scan_meter import ScanMeter
 from deskraft.statemachine.store.timers import GUEST_DUE, Timers
 
 # Live bookings of one user and day that are kept as a tuple, which is copied for each change.
 MAX_DAY_TUPLE = 8
+FEW_DAYS = 8  # the UTC days of a local week
 _DAY_MS = 24 * 3600 * 1000
 _made_at = attrgetter("created_at_ms")
 
@@ -49,7 +51,9 @@ class BookingStore:
         changes: LastChanges,
         never_booked: NeverBookedStore,
         meetings: MeetingStore,
+        meter: ScanMeter,
     ) -> None:
+        self._meter = meter
         self._meetings = meetings
         self._never_booked = never_booked
         self._views = views
@@ -69,6 +73,9 @@ class BookingStore:
         # By UTC day and user. A single id, the usual case, has no tuple around it.
         self.live_by_day: dict[int, dict[str, LiveOfDay | str]] = {}
         self.live_by_user: dict[str, LiveOfDay] = {}  # oldest first; those that are over may be left out
+        self._prune_at: dict[
+            str, int
+        ] = {}  # by user: the length of `live_by_user` at which it is pruned next
         # By `seat_name` and UTC day of the start; by start.
         self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
         # Cancelled or released after they had begun, by `day_name` of the space and the start: the front desk shows them.
@@ -125,8 +132,12 @@ class BookingStore:
         """The cells of a user's live bookings in a space that begin in `[first, end)`."""
         period = space_id, first, end
         total = self._totals.get(user_id, period)
+        if total is not None and self._meter.context is None:
+            return total
+        # Charged whether or not the total is cached, as members' caches differ.
+        listed = self.live_during(user_id, days_of(first, end))
         if total is None:
-            ids, total = set(self.live_during(user_id, days_of(first, end))), 0
+            ids, total = set(listed), 0
             for booking_id in ids:
                 booking = self.by_id[booking_id]
                 if first <= booking.start_cell < end and booking.space_id == space_id:
@@ -139,14 +150,34 @@ class BookingStore:
         """The ids of a user's live bookings that touch a UTC day, oldest first."""
         of_day = self.live_by_day.get(day)
         ids = () if of_day is None else of_day.get(user_id, ())
-        return (ids,) if isinstance(ids, str) else ids
+        if isinstance(ids, str):
+            ids = (ids,)
+        self._meter.charge(1 + len(ids))
+        return ids
 
-    def live_during(self, user_id: str, days: Iterable[int]) -> list[str]:
+    def days_with_bookings(self, start_cell: int, end_cell: int) -> Sequence[int]:
+        """The UTC days of `[start_cell, end_cell)` in order; of a very long range, only those on which somebody has a booking."""
+        days = days_of(start_cell, end_cell)
+        if len(days) <= FEW_DAYS or len(days) <= len(self.live_by_day):
+            return days
+        self._meter.walk(len(self.live_by_day))
+        return sorted(day for day in self.live_by_day if day in days)
+
+    def starting_in(self, user_id: str, start_cell: int, end_cell: int) -> Iterator[Booking]:
+        """A user's live bookings that start in `[start_cell, end_cell)`, day by day. Only the days that are reached are charged."""
+        for day in self.days_with_bookings(start_cell, end_cell):
+            first, end = max(start_cell, day * CELLS_PER_DAY), min(end_cell, (day + 1) * CELLS_PER_DAY)
+            for booking in map(self.by_id.__getitem__, self.live_on(user_id, day)):
+                if first <= booking.start_cell < end:
+                    yield booking
+
+    def live_during(self, user_id: str, days: Sequence[int]) -> list[str]:
         """`live_on` of each of these days, joined: a booking is listed once for each day that it touches."""
         found: list[str] = []
         for of_day in map(self.live_by_day.get, days):
             if of_day is not None and (ids := of_day.get(user_id)):
                 found += (ids,) if isinstance(ids, str) else ids
+        self._meter.walk((len(days) + len(found)) // 2)
         return found
 
     def _note_change(self, booking: Booking, days: Sequence[int]) -> None:
@@ -165,8 +196,8 @@ class BookingStore:
         elif isinstance(mine, dict):
             mine[booking_id] = None
             # At every doubling, so that those that are over do not gather.
-            if not len(mine) & (len(mine) - 1):
-                self.upcoming_of(user_id, booking.created_at_ms)
+            if len(mine) >= self._prune_at.get(user_id, 2 * MAX_DAY_TUPLE):
+                self._prune(user_id, booking.created_at_ms)
         else:
             self.live_by_user[user_id] = _of_day((*mine, booking_id))
         self._note_seat(booking, day)
@@ -191,10 +222,20 @@ class BookingStore:
         return self.by_id[booking_id].start_cell
 
     def upcoming_of(self, user_id: str, now_ms: int) -> LiveOfDay:
-        """The ids of a user's live bookings that have not ended, oldest first. Forgets the others among the live."""
+        """The ids of a user's live bookings that have not ended, oldest first."""
+        ids = self._prune(user_id, now_ms)
+        self._meter.charge(len(ids))  # without the pruned ones, which differ between members
+        return ids
+
+    def _prune(self, user_id: str, now_ms: int) -> LiveOfDay:
+        """Drop the bookings that have ended from `live_by_user`, and return the rest."""
         ids = self.live_by_user.get(user_id, ())
         bookings = self.by_id
         left = tuple(each for each in ids if bookings[each].end_cell * CELL_MS > now_ms)
+        if len(left) > MAX_DAY_TUPLE:
+            self._prune_at[user_id] = 2 * len(left)
+        else:
+            self._prune_at.pop(user_id, None)
         if len(left) == len(ids):
             return ids
         if not left:
@@ -224,7 +265,10 @@ class BookingStore:
     def partly_used(self, user_id: str, space_id: str) -> list[Booking]:
         """A user's bookings in a space that were cancelled after some use, in no particular order."""
         ids = self.used_by_user.get(seat_name(space_id, user_id))
-        return [self.by_id[each] for each in ids] if ids else []
+        if not ids:
+            return []
+        self._meter.walk(len(ids))
+        return [self.by_id[each] for each in ids]
 
     def _leave_used(self, booking: Booking) -> None:
         if used := self.used_by_user.get(name := seat_name(booking.space_id, booking.user_id)):
@@ -248,6 +292,7 @@ class BookingStore:
             others = {*self.live_on(booking.user_id, day), booking.id}
             # The order of the log, as a restored state would have it.
             candidates = self.by_user[booking.user_id] if len(others) > 1 else [booking.id]
+            self._meter.copy(len(candidates))
             ordered = tuple(filter(others.__contains__, candidates))
             self.live_by_day.setdefault(day, {})[booking.user_id] = _bare(ordered)
 
@@ -332,6 +377,7 @@ class BookingStore:
                 del mine[booking.id]
                 if len(mine) <= MAX_DAY_TUPLE:
                     self.live_by_user[booking.user_id] = tuple(mine)
+                    self._prune_at.pop(booking.user_id, None)
             elif len(mine) > 1:
                 self.live_by_user[booking.user_id] = tuple(each for each in mine if each != booking.id)
             else:
@@ -400,6 +446,7 @@ class BookingStore:
         if every is None:
             return None
         first, end = (bisect_left(every, booking.created_at_ms + more, key=_made_at) for more in (0, 1))
+        self._meter.charge(end - first)
         return next((series for series in every[first:end] if booking.id in series.booking_ids), None)
 
     def remove_series(self, series: Series) -> None:
@@ -412,6 +459,7 @@ class BookingStore:
 
     def forget_series(self, user_id: str) -> None:
         """Forget the series of a user; their bookings are looked after by themselves."""
+        self._meter.charge(len(self.series_by_user.get(user_id, ())))
         for series in self.series_by_user.pop(user_id, ()):
             del self.series[series.id]
             self.series_list.forget(series)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from heapq import heappop, heappush
 from typing import Generic, Protocol, TypeVar
 
@@ -19,6 +19,19 @@ class Expiring(Protocol):
 
 
 Row = TypeVar("Row", bound=Expiring)
+OrderedRow = TypeVar("OrderedRow")
+
+
+def expired_keys(
+    rows: Mapping[str, OrderedRow], ends_ms: Callable[[OrderedRow], int], now_ms: int, most: int
+) -> list[str]:
+    """The keys of up to `most` expired rows of a table that is kept in order of expiry, and so needs no queue."""
+    keys: list[str] = []
+    for key, row in rows.items():
+        if len(keys) == most or ends_ms(row) > now_ms:
+            break
+        keys.append(key)
+    return keys
 
 
 class ExpiryQueue(Generic[Row]):

@@ -8,12 +8,14 @@ from deskraft.statemachine.keys import key_name
 from deskraft.statemachine.limits import KEY_SHARE, MAX_CLIENT_KEYS, MAX_KEYS_PER_SCOPE
 from deskraft.statemachine.outcomes import Remembered
 from deskraft.statemachine.store.paged_list import Pages
+from deskraft.statemachine.store.scan_meter import ScanMeter
 
 
 class IdempotencyStore:
     """Outcomes by their keys, and in order of expiry."""
 
-    def __init__(self) -> None:
+    def __init__(self, meter: ScanMeter) -> None:
+        self._meter = meter
         self.outcomes: dict[str, Remembered] = {}  # by `key_name`
         # Derived from here on.
         self.keys_by_scope: dict[str, list[str]] = {}  # by `key_name`, oldest first; clients' keys only
@@ -51,10 +53,12 @@ class IdempotencyStore:
     def forget(self, scopes: Iterable[str]) -> None:
         """Forget every remembered outcome under these scopes."""
         wanted = frozenset(scopes)
+        self._meter.walk(len(self.node_keys))
         for remembered in [each for each in self.node_keys if each.scope in wanted]:  # those of 15 seconds
             self.node_keys.forget(remembered)
             del self.outcomes[key_name(remembered.scope, remembered.key)]
         for scope in wanted:  # in whatever order: nothing that is left depends on it
+            self._meter.charge(len(self.keys_by_scope.get(scope, ())))
             for name in self.keys_by_scope.pop(scope, ()):
                 self.client_keys.forget(self.outcomes.pop(name))
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from itertools import islice
 
 from msgspec.structs import replace
 
@@ -18,6 +19,7 @@ from deskraft.statemachine.delivery.notifications.model import (
 )
 from deskraft.statemachine.limits import BURST_MS
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.scan_meter import ScanMeter
 from deskraft.statemachine.store.timers import BURST_DUE, REMINDER_DUE, Timers
 
 
@@ -26,10 +28,15 @@ def burst_name(kind: BurstKind, of_id: str) -> str:
     return f"{kind}:{of_id}"
 
 
+REPORT_WORK = 2  # of noting one
+REMINDER_WORK = 3  # of replacing one, with its timer
+
+
 class NotificationStore:
     """The settings of users with their reminders, and the counts of codes that were mailed."""
 
-    def __init__(self, timers: Timers) -> None:
+    def __init__(self, timers: Timers, meter: ScanMeter) -> None:
+        self._meter = meter
         self._timers = timers
         self.settings: dict[str, Notifications] = {}  # by user, in the order of their revisions
         self.reminders: dict[str, Reminder] = {}  # by booking
@@ -47,8 +54,15 @@ class NotificationStore:
         if "requests" in settings.more:
             self.approvers[settings.user_id] = None
 
+    def due_reports(self, month: int, most: int | None) -> list[Notifications]:
+        """The settings of up to `most` subscribers who have not had the report that is sent in this month."""
+        self._meter.walk(len(self.settings))
+        due = (settings for settings in self.settings.values() if 0 < settings.report_month < month)
+        return list(islice(due, most))
+
     def note_report(self, user_id: str, month: int) -> None:
         """Record that a user was sent a report. That is not a settings change: their position in the order stays."""
+        self._meter.charge(REPORT_WORK)
         self.settings[user_id] = replace(self.settings[user_id], report_month=month)
 
     def drop_settings(self, user_id: str) -> None:
@@ -100,6 +114,12 @@ class NotificationStore:
             due_ms = booking.start_cell * CELL_MS - settings.remind_minutes * 60_000
             if due_ms > now_ms:
                 self.put_reminder(Reminder(booking.id, due_ms))
+
+    def remind_all(self, bookings: list[Booking], now_ms: int) -> None:
+        """`remind` for each of these."""
+        self._meter.charge(REMINDER_WORK * len(bookings))
+        for booking in bookings:
+            self.remind(booking, now_ms)
 
     def put_reminder(self, reminder: Reminder) -> None:
         """Remind of a booking."""

@@ -20,6 +20,7 @@ from deskraft.statemachine.spaces.spaces.model import Outage, Space
 from deskraft.statemachine.store.assignments import AssignmentStore
 from deskraft.statemachine.store.interning import intern_number
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
+from deskraft.statemachine.store.scan_meter import ScanMeter
 
 SeatDays = dict[int, int]  # UTC day -> bitmap of its taken cells
 
@@ -29,12 +30,13 @@ _DIGITS_AS_BYTES = bytes.maketrans(b"01", b"\0\1")
 class Occupancy:
     """Bitmaps of all seats of all spaces. `changes` counts the modifications; `recent` records them."""
 
-    __slots__ = ("_order", "_outages", "_spaces", "assignments", "changes", "recent")
+    __slots__ = ("_meter", "_order", "_outages", "_spaces", "assignments", "changes", "recent")
 
-    def __init__(self) -> None:
+    def __init__(self, meter: ScanMeter) -> None:
+        self._meter = meter
         self.changes = 0
         self.recent = OccupancyHistory()
-        self.assignments = AssignmentStore()
+        self.assignments = AssignmentStore(meter)
         self._spaces: dict[str, dict[str, SeatDays]] = {}
         # Seats, and their places.
         self._order: dict[str, tuple[list[tuple[str, SeatDays]], dict[str, int]]] = {}
@@ -44,6 +46,7 @@ class Occupancy:
     def put_space(self, space: Space) -> None:
         """Make room for the seats of a space, new or changed. Seats that are no longer listed keep their bitmaps."""
         self.changes += 1
+        self._meter.walk(len(space.seats))
         known = self._spaces.setdefault(space.id, {})
         listed = [(seat.id, known.setdefault(seat.id, {})) for seat in space.seats]
         self._order[space.id] = (listed, {seat_id: place for place, (seat_id, _) in enumerate(listed)})
@@ -181,6 +184,7 @@ class Occupancy:
         bits are set in `among`, and at the first `most` of these only.
         """
         chosen = f"{among:b}"[::-1].encode().translate(_DIGITS_AS_BYTES)
+        self._meter.copy(len(chosen))
         (day, mask), *later = day_masks(start_cell, end_cell)
         for seat_id, days in islice(compress(self._order[space_id][0], chosen), most):
             if not days.get(day, 0) & mask and not (later and cells_between(days, start_cell, end_cell)):

@@ -10,12 +10,16 @@ from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetr
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.event_log import without_user
 from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.store.scan_meter import ScanMeter
+
+LETTER_WORK = 30  # of finding an event in the feed and storing it
 
 
 class OutboxStore:
     """Sinks with their held events and dead letters, each as they came."""
 
-    def __init__(self) -> None:
+    def __init__(self, meter: ScanMeter) -> None:
+        self._meter = meter
         self.sinks: dict[str, Sink] = {}
         self.held: dict[str, dict[EventPosition, PendingRetry]] = {}  # by sink; every sink has its own
         self.dead_letters: dict[str, dict[EventPosition, DeadLetter]] = {}  # the same; oldest first
@@ -32,20 +36,24 @@ class OutboxStore:
 
     def put_held(self, held: PendingRetry) -> None:
         """Hold an event back, or replace the record."""
+        self._meter.charge(LETTER_WORK)
         self.held[held.sink_id][held.place] = held
 
     def drop_held(self, sink_id: str, place: EventPosition) -> None:
         """Hold an event back no longer."""
+        self._meter.charge(1)
         self.held[sink_id].pop(place, None)
 
     def put_dead_letter(self, letter: DeadLetter) -> None:
         """Keep what could not be delivered, as the newest."""
+        self._meter.charge(LETTER_WORK)
         letters = self.dead_letters[letter.sink_id]
         letters.pop(letter.place, None)
         letters[letter.place] = letter
 
     def drop_dead_letter(self, sink_id: str, place: EventPosition) -> None:
         """Forget what could not be delivered."""
+        self._meter.charge(1)
         del self.dead_letters[sink_id][place]
 
     def forget_user(self, user_id: str) -> int:

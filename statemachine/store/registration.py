@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.deletion.model import LapseSweep, UnusedAccount
 from deskraft.statemachine.accounts.registration.model import Invitation, RegistrationRule
+from deskraft.statemachine.store.expiry_queue import ExpiryQueue
 from deskraft.statemachine.store.timers import LAPSE_DUE, Timers
 
 
 class RegistrationStore:
-    """The setting, and the invitations that are good still."""
+    """The setting, and the invitations."""
 
     def __init__(self, timers: Timers) -> None:
         self._timers = timers
@@ -18,7 +19,7 @@ class RegistrationStore:
         self.unused: dict[str, UnusedAccount] = {}  # by user
         # Derived from here on.
         self.by_hash: dict[bytes, str] = {}
-        self._first_end_ms = 0  # no invitation ends before it
+        self._ends = ExpiryQueue(self.invitations)
 
     @property
     def rule(self) -> RegistrationRule:
@@ -40,25 +41,27 @@ class RegistrationStore:
 
     def put(self, invitation: Invitation) -> None:
         """Add an invitation, or replace the record under the same id."""
-        if not self.invitations:
-            self._first_end_ms = invitation.expires_at_ms
-        self._first_end_ms = min(self._first_end_ms, invitation.expires_at_ms)
+        self._ends.note(invitation.id, invitation, self.invitations.get(invitation.id))
         self.invitations[invitation.id] = invitation
         self.by_hash[invitation.secret_hash] = invitation.id
 
     def drop(self, invitation_id: str) -> None:
         """Forget an invitation."""
         del self.by_hash[self.invitations.pop(invitation_id).secret_hash]
+        self._ends.compact()
 
     def find(self, secret_hash: bytes) -> Invitation | None:
         """The invitation with this secret."""
         invitation_id = self.by_hash.get(secret_hash)
         return None if invitation_id is None else self.invitations[invitation_id]
 
-    def expire(self, now_ms: int) -> None:
-        """Forget those whose time is over."""
-        if not self.invitations or now_ms < self._first_end_ms:
-            return
-        for each in [each.id for each in self.invitations.values() if each.expires_at_ms <= now_ms]:
-            self.drop(each)
-        self._first_end_ms = min((each.expires_at_ms for each in self.invitations.values()), default=0)
+    def expire(self, now_ms: int, most: int) -> None:
+        """Delete up to `most` of the expired invitations."""
+        for _ in range(most):
+            if (invitation := self._ends.first_expired(now_ms)) is None:
+                return
+            self.drop(invitation.id)
+
+    def has_expired(self, now_ms: int) -> bool:
+        """Whether `expire` has something to delete."""
+        return bool(self.invitations) and self._ends.first_expired(now_ms) is not None

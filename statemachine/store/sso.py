@@ -7,6 +7,7 @@ from collections import OrderedDict
 from deskraft.statemachine.accounts.sso.model import Applicant, LinkedIdentity, ProviderSession, UsedFlow
 from deskraft.statemachine.accounts.sso_settings.model import Provider, SsoSettings
 from deskraft.statemachine.limits import APPLICANT_MS, MAX_APPLICANTS, MAX_USED_FLOWS, USED_FLOW_MS
+from deskraft.statemachine.store.expiry_queue import expired_keys
 
 
 class SsoStore:
@@ -98,10 +99,14 @@ class SsoStore:
         if len(self.used) > MAX_USED_FLOWS:
             self.used.popitem(last=False)
 
-    def expire(self, now_ms: int) -> None:
-        """Forget the flows and applicants whose time is over."""
-        while self.used and next(iter(self.used.values())).at_ms + USED_FLOW_MS <= now_ms:
-            self.used.popitem(last=False)
+    def expired_flows(self, now_ms: int, most: int) -> list[str]:
+        """The ids of up to `most` used flows that are too old to be replayed."""
+        return expired_keys(self.used, lambda flow: flow.at_ms + USED_FLOW_MS, now_ms, most)
+
+    def expire(self, now_ms: int, most: int) -> None:
+        """Delete up to `most` expired flows, and all expired applicants: those are few."""
+        for flow_id in self.expired_flows(now_ms, most):
+            del self.used[flow_id]
         while (
             self.applicants
             and (oldest := next(iter(self.applicants.values()))).at_ms + APPLICANT_MS <= now_ms

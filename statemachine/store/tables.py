@@ -17,13 +17,17 @@ from deskraft.statemachine.archive.store import ArchiveStore, Positions
 from deskraft.statemachine.booking.bookings.alternatives import Finder
 from deskraft.statemachine.booking.passes.store import PassStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
-from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
-from deskraft.statemachine.limits import EXPIRED_KEYS_PER_ENTRY, EXPIRED_SESSIONS_PER_ENTRY
+from deskraft.statemachine.limits import (
+    EXPIRED_KEYS_PER_ENTRY,
+    EXPIRED_ROWS_PER_ENTRY,
+    EXPIRED_SESSIONS_PER_ENTRY,
+)
 from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION, NeverBooked
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
@@ -43,6 +47,7 @@ from deskraft.statemachine.store.pending_changes import PendingChangeStore
 from deskraft.statemachine.store.pre_images import LivingViews
 from deskraft.statemachine.store.registration import RegistrationStore
 from deskraft.statemachine.store.requests import RequestStore
+from deskraft.statemachine.store.scan_meter import ScanMeter
 from deskraft.statemachine.store.security_log import SecurityLog
 from deskraft.statemachine.store.spaces import SpaceStore
 from deskraft.statemachine.store.sso import SsoStore
@@ -69,18 +74,21 @@ class Tables:
         self.views = LivingViews()  # no part of the state either
         self.changes = LastChanges()  # nor this
         self.discarded = Discarded()  # nor this
+        self.meter = ScanMeter()  # nor this
         self.timers = Timers()
         self.steps = Steps(self.timers)  # no part of the state
         self.sso = SsoStore()
-        self.accounts = AccountStore(self.views, self.changes, self.sso, self.discarded)
+        self.accounts = AccountStore(self.views, self.changes, self.sso, self.discarded, self.meter)
         self.registration = RegistrationStore(self.timers)
         self.spaces = SpaceStore(self.changes)
-        self.occupancy = Occupancy()
+        self.occupancy = Occupancy(self.meter)
         self.assignments = self.occupancy.assignments
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
         self.meetings = MeetingStore(self.timers, self.accounts.standings)
-        self.bookings = BookingStore(self.views, self.timers, self.changes, self.never_booked, self.meetings)
+        self.bookings = BookingStore(
+            self.views, self.timers, self.changes, self.never_booked, self.meetings, self.meter
+        )
         self.archive = ArchiveStore()
         self.booking_positions = Positions()
         self.series_positions = Positions()
@@ -89,10 +97,10 @@ class Tables:
         self.passes = PassStore(self.timers)
         self.pending_changes = PendingChangeStore(self.timers)
         self.zone_data: dict[str, tuple[ZoneData, ...]] = {}  # by time zone, oldest first
-        self.waitlist = WaitlistStore(self.timers)
-        self.notifications = NotificationStore(self.timers)
-        self.idempotency = IdempotencyStore()
-        self.outbox = OutboxStore()
+        self.waitlist = WaitlistStore(self.timers, self.meter)
+        self.notifications = NotificationStore(self.timers, self.meter)
+        self.idempotency = IdempotencyStore(self.meter)
+        self.outbox = OutboxStore(self.meter)
         self.audit = AuditLog()
         self.security = SecurityLog(self.timers)
         self.feed = EventLog()
@@ -154,18 +162,40 @@ class Tables:
         for user in sorted(erased, key=lambda user: [int(part) for part in user.revision.split(".")]):
             self.accounts.erasing[user.id] = None
 
+    def is_expired(self, ends_ms: int) -> bool:
+        """Whether a row with this end only awaits deletion, and so counts as absent. Before version 4 no rule meets such a row."""
+        return ends_ms <= self.now_ms and self.version >= LAZY_EXPIRY_VERSION
+
+    def expire_access_of(self, user_id: str) -> None:
+        """Call before a rule counts or ends a user's sessions or tokens: deletes those that `expire` has not reached yet."""
+        if self.version >= LAZY_EXPIRY_VERSION and self.accounts.has_expired_access(self.now_ms):
+            self.accounts.expire_access_of(user_id, self.now_ms)
+
+    @property
+    def expired_rows_per_entry(self) -> int:
+        """How many expired rows one entry deletes from a table other than those of keys, sessions and tokens."""
+        return EXPIRED_ROWS_PER_ENTRY if self.version >= LAZY_EXPIRY_VERSION else maxsize
+
     def has_expired_rows(self) -> bool:
-        """Whether `expire` has left keys, sessions or tokens for the next entry."""
+        """Whether `expire` has left something for the next entry."""
+        now_ms = self.now_ms
+        if self.version >= LAZY_EXPIRY_VERSION and (
+            self.registration.has_expired(now_ms)
+            or (self.accounts.resets and self.accounts.expired_resets(now_ms, 1))
+            or (self.sso.settings and self.sso.expired_flows(now_ms, 1))
+        ):
+            return True
         return self.version >= BOUNDED_VERSION and (
-            self.idempotency.has_expired(self.now_ms) or self.accounts.has_expired_access(self.now_ms)
+            self.idempotency.has_expired(now_ms) or self.accounts.has_expired_access(now_ms)
         )
 
     def expire(self) -> None:
-        """Forget the keys, sessions, tokens and invitations whose time is over by log time; from version 3 on, a bounded number."""
-        bounded = self.version >= BOUNDED_VERSION
+        """Take the next step in deleting the keys, sessions, tokens, reset links, invitations and flows that have expired by log time."""
+        bounded, most = self.version >= BOUNDED_VERSION, self.expired_rows_per_entry
         self.idempotency.expire(self.now_ms, EXPIRED_KEYS_PER_ENTRY if bounded else maxsize)
         self.accounts.expire_access(self.now_ms, EXPIRED_SESSIONS_PER_ENTRY if bounded else maxsize)
-        self.accounts.expire_resets(self.now_ms)
-        self.registration.expire(self.now_ms)
+        for user_id in self.accounts.expired_resets(self.now_ms, most):
+            self.accounts.drop_reset(user_id)
+        self.registration.expire(self.now_ms, most)
         if self.sso.settings:
-            self.sso.expire(self.now_ms)
+            self.sso.expire(self.now_ms, most)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.keys import day_name, days_of
+from deskraft.statemachine.store.scan_meter import ScanMeter
 from deskraft.statemachine.store.timers import POSTPONED_DUE, RECHECK_DUE, WAITER_DUE, Timers
 
 
@@ -26,7 +27,8 @@ class Queued(NamedTuple):
 class WaitlistStore:
     """Those who are in a line, or were promoted and have not begun."""
 
-    def __init__(self, timers: Timers) -> None:
+    def __init__(self, timers: Timers, meter: ScanMeter) -> None:
+        self._meter = meter
         self._timers = timers
         self.by_id: dict[str, WaitlistEntry] = {}
         self.postponed: dict[str, Postponed] = {}  # by waiter
@@ -115,23 +117,30 @@ class WaitlistStore:
         queues = self.queues.get(space_id, {})
         found = [queues[day] for day in days if day in queues]
         if len(found) == 1:
+            self._meter.copy(len(found[0]))
             return found[0].copy()
+        self._meter.walk(sum(map(len, found)))
         return sorted(dict.fromkeys(chain.from_iterable(found)))
 
     def around(self, space_id: str, start_cell: int, end_cell: int) -> list[WaitlistEntry]:
         """Those who wait for something in the space on the UTC days of `[start_cell, end_cell)`, each once, in queue order."""
-        return [
-            self.by_id[each.waiter_id] for each in self.queued_on(space_id, days_of(start_cell, end_cell))
-        ]
+        queued = self.queued_on(space_id, days_of(start_cell, end_cell))
+        self._meter.walk(len(queued))
+        return [self.by_id[each.waiter_id] for each in queued]
 
     def provisional_in(self, space_id: str, most: int) -> list[WaitlistEntry]:
         """The `provisional` entries of a space by id; none if there are more than `most`."""
         ids = self.provisional.get(space_id, ())
-        return [self.by_id[each] for each in sorted(ids)] if len(ids) <= most else []
+        if len(ids) > most:
+            return []
+        self._meter.walk(len(ids))
+        return [self.by_id[each] for each in sorted(ids)]
 
     def count_in(self, space_id: str) -> int:
         """How many wait in a space; an entry counts once for each UTC day that it touches."""
-        return sum(map(len, self.queues.get(space_id, {}).values()))
+        queues = self.queues.get(space_id, {})
+        self._meter.copy(len(queues))
+        return sum(map(len, queues.values()))
 
     # --- deferred work --------------------------------------------------------------------------------------
 

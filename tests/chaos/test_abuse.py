@@ -63,7 +63,7 @@ def test_others_must_stay_within_200_ms_at_p99_beside_a_heavy_member():
 
 def test_a_member_can_have_room_for_fewer_keys() -> None:
     """The module is run as it would be alone, in the same process."""
-    program = "from deskraft.statemachine.store.idempotency import IdempotencyStore; print(IdempotencyStore().keys_left(''))"
+    program = "from deskraft.statemachine.state import State; print(State().idempotency.keys_left(''))"
     command = [*scaled.command({scaled.KEYS: 160}), sys.executable, "-m", "timeit"]
     ended = subprocess.run([*command, "-n1", "-r1", program], capture_output=True, text=True, check=True)
     assert ended.stdout.startswith("10\n")

@@ -9,6 +9,7 @@ from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.store.occupancy import Occupancy, cells_between
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
+from deskraft.statemachine.store.scan_meter import ScanMeter
 from scripts.tools.model.builders import FREE_CELL, HOUR, TODAY, World
 from scripts.tools.seeds import seed_of_run
 
@@ -44,7 +45,7 @@ def test_a_restored_state_knows_nothing_of_what_was_before() -> None:
 def test_any_history_is_undone_exactly() -> None:
     """Two seats, bookings across midnight, few changes kept: every index from the floor on reads as it was then."""
     chance = random.Random(seed_of_run())
-    occupancy = Occupancy()
+    occupancy = Occupancy(ScanMeter())
     occupancy.recent = OccupancyHistory(limit=100)
     occupancy.put_space(Space("hq", "HQ", "UTC", 0, 1440, 60, (Seat("A", "A"), Seat("B", "B")), "1.0"))
     window = (0, 3 * CELLS_PER_DAY)

@@ -20,6 +20,7 @@ LEFT_OUT = {
     "views": "frozen views of this very process",
     "changes": "when it was last changed what nodes have kept answers about: no rule looks there",
     "discarded": "memory that waits to be freed",
+    "meter": "the entry that is being applied",
     "steps": "how far `apply` has come within an entry",
     "assignments.changes": "for caches",
     "assignments.changed": "the same",

@@ -77,7 +77,7 @@ class NoOverlapCheck(State):
 
     def __init__(self) -> None:
         super().__init__()
-        self.occupancy = _BlindOccupancy()
+        self.occupancy = _BlindOccupancy(self.meter)
         self.alternatives = Finder(self.occupancy)
 
 
@@ -86,7 +86,7 @@ class LostMidnight(State):
 
     def __init__(self) -> None:
         super().__init__()
-        self.occupancy = _ForgetfulOccupancy()
+        self.occupancy = _ForgetfulOccupancy(self.meter)
         self.alternatives = Finder(self.occupancy)
 
 
@@ -100,7 +100,7 @@ class KeepsCells(State):
 
     def __init__(self) -> None:
         super().__init__()
-        self.occupancy = _GreedyOccupancy()
+        self.occupancy = _GreedyOccupancy(self.meter)
         self.alternatives = Finder(self.occupancy)
 
 
@@ -146,7 +146,7 @@ class NoMemory(State):
 
     def __init__(self) -> None:
         super().__init__()
-        self.idempotency = _Forgetful()
+        self.idempotency = _Forgetful(self.meter)
 
 
 class NeverExpires(State):
@@ -170,7 +170,7 @@ class ForgetsAtSnapshot(State):
 
     def freeze(self) -> FrozenState:
         copy = restore(super().freeze().chunks())
-        copy.idempotency = IdempotencyStore()
+        copy.idempotency = IdempotencyStore(copy.meter)
         return copy.freeze()
 
 

@@ -26,6 +26,7 @@ from deskraft.statemachine.limits import MAX_FAILURE_ROWS, MAX_ID_CHARS, MAX_KEY
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.store.expiry_queue import expired_keys
 
 if TYPE_CHECKING:
     from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -79,7 +80,7 @@ def count_log_ins(
     delayed = 0
     for key, count in counted:
         before = tables.accounts.login_failures.get(key)
-        known = before.count if before is not None else 0
+        known = 0 if before is None or tables.is_expired(_ends_ms(before)) else before.count
         failures = LoginFailures(key, min(MAX_COUNT, known + count), context.now_ms)
         tables.accounts.put_login_failures(failures)
         delayed += until_ms(failures) > context.now_ms
@@ -90,10 +91,20 @@ def count_log_ins(
 
 
 def expire(tables: Tables) -> None:
-    """Forget the keys that have been quiet for long enough."""
-    rows = tables.accounts.login_failures
-    while rows and rows[next(iter(rows))].last_ms + FORGET_MS <= tables.now_ms:
-        tables.accounts.drop_oldest_login_failures()
+    """Take the next step in deleting the keys that have been quiet for long enough."""
+    for key in expired_keys(
+        tables.accounts.login_failures, _ends_ms, tables.now_ms, tables.expired_rows_per_entry
+    ):
+        tables.accounts.drop_login_failures(key)
+
+
+def has_expired(tables: Tables) -> bool:
+    """Whether `expire` has something to delete."""
+    return bool(expired_keys(tables.accounts.login_failures, _ends_ms, tables.now_ms, 1))
+
+
+def _ends_ms(failures: LoginFailures) -> int:
+    return failures.last_ms + FORGET_MS
 
 
 def _is_sound(key: str, count: int) -> bool:

@@ -19,7 +19,7 @@ from deskraft.statemachine.accounts.sessions.rules import why_no_password
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
-from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_ID_CHARS, MAX_RESETS_PER_USER
+from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_ID_CHARS, MAX_RESETS_PER_USER, RESET_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
@@ -59,7 +59,7 @@ def finish_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, com
     if not is_text(command.new_hash):
         return context.refuse("malformed")
     pending = tables.accounts.resets_by_hash.get(command.secret_hash)
-    if pending is None:
+    if pending is None or tables.is_expired(pending.asked_at_ms + RESET_MS):
         return context.refuse("reset-ended")
     users.recover(tables, context, pending.user_id, command.new_hash)
     position = context.record(PasswordChanged(pending.user_id, context.now_ms))

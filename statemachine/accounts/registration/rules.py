@@ -137,7 +137,9 @@ def network_wait_ms(tables: Tables, network: str, now_ms: int) -> int:
 
 
 def is_good(tables: Tables, invitation: Invitation) -> bool:
-    """Whether an invitation is still backed by an active administrator or, if self-requested, by the registration rule."""
+    """Whether an invitation has not expired, and is backed by an active administrator or, if self-requested, by the registration rule."""
+    if tables.is_expired(invitation.expires_at_ms):
+        return False
     if not invitation.by_user_id:
         return is_welcome(tables.registration.rule, invitation.address)
     return users.is_active_administrator(tables, invitation.by_user_id)
@@ -264,7 +266,8 @@ def withdraw_invitation(
 ) -> Outcome:
     """Withdraw an invitation."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if command.invitation_id not in tables.registration.invitations:
+    invitation = tables.registration.invitations.get(command.invitation_id)
+    if invitation is None or tables.is_expired(invitation.expires_at_ms):
         return context.refuse("invitation-not-found")
     tables.registration.drop(command.invitation_id)
     position = context.record(ActNoted("invitation-withdrawn", context.now_ms))
@@ -344,4 +347,8 @@ def _is_new(tables: Tables, invitation_id: str, secret_hash: bytes) -> bool:
 
 def _acts_as_administrator(tables: Tables, envelope: Envelope) -> bool:
     session = tables.accounts.login(envelope.session_id)
-    return session is not None and is_administrator(tables, session.user_id)
+    return (
+        session is not None
+        and not tables.is_expired(session.expires_at_ms)
+        and is_administrator(tables, session.user_id)
+    )

@@ -35,6 +35,7 @@ def revoke(
     Returns the position of the last session's end, or of the next change when there was none.
     """
     ended, position = ended_by(cause, tables.version), len(context.events)
+    tables.expire_access_of(user_id)
     if Access.TOKEN in ended:
         tokens.revoke_all(tables, context, user_id)
     if Access.SESSION in ended:

@@ -97,6 +97,7 @@ def is_deactivated(tables: Tables, user_id: str) -> bool:
 
 def make_room_for_session(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """End the oldest sessions of a user at the session limit."""
+    tables.expire_access_of(user_id)
     open_ids = tables.accounts.sessions_by_user.get(user_id, [])
     while len(open_ids) >= MAX_SESSIONS_PER_USER:  # each takes itself off the list
         end_session(tables, context, tables.accounts.sessions[open_ids[0]], "displaced")
@@ -128,7 +129,11 @@ def rotate_session(
     if not 0 < command.lifetime_ms <= MAX_SESSION_LIFETIME_MS:
         return context.refuse("malformed")
     before = tables.accounts.login(command.target_session_id)
-    if before is None or command.generation > before.generation or command.generation < 0:
+    if (
+        before is None
+        or tables.is_expired(before.expires_at_ms)
+        or not 0 <= command.generation <= before.generation
+    ):
         return context.refuse("unauthenticated")
     if (
         command.generation == before.generation - 1

@@ -132,7 +132,9 @@ def log_out(tables: Tables, context: ApplyContext, _envelope: Envelope, command:
         sso.use(UsedFlow(command.token_id, context.now_ms))
     if command.sid:
         for session_id in tuple(sso.by_sid.get((command.provider_id, command.sid), ())):
-            sessions.end_session(tables, context, tables.accounts.sessions[session_id], "ended-by-provider")
+            session = tables.accounts.sessions[session_id]
+            if not tables.is_expired(session.expires_at_ms):
+                sessions.end_session(tables, context, session, "ended-by-provider")
     elif (identity := sso.identities.get((command.provider_id, command.subject))) is not None:
         end_sessions_by(tables, context, identity)
     return Outcome("ok", context.index, position)
@@ -219,6 +221,7 @@ def answer_applicant(
 
 def end_sessions_by(tables: Tables, context: ApplyContext, identity: LinkedIdentity) -> None:
     """End the sessions that were opened by a link."""
+    tables.expire_access_of(identity.user_id)
     for session_id in tuple(tables.accounts.sessions_by_user.get(identity.user_id, ())):
         origin = tables.sso.sessions.get(session_id)
         if origin is not None and origin.provider_id == identity.provider_id:

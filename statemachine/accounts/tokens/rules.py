@@ -74,6 +74,7 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         return context.refuse("unknown-space")
     if (standing := accounts.standings.get(user_id)) is not None and standing.blocked_at_ms:
         return context.refuse("person-blocked")
+    tables.expire_access_of(user_id)
     if (
         len(accounts.tokens_by_user.get(user_id, ())) >= MAX_TOKENS_PER_USER
         or len(accounts.tokens) >= MAX_TOKENS
@@ -106,7 +107,11 @@ def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
         return context.refuse(obstacle)
     token = tables.accounts.tokens.get(command.token_id)
-    if token is None or token.user_id != (command.service_id or actor_id):
+    if (
+        token is None
+        or token.user_id != (command.service_id or actor_id)
+        or tables.is_expired(token.expires_at_ms)
+    ):
         return context.refuse("token-not-found")
     position = _revoke(tables, context, token)
     if command.service_id:

@@ -11,6 +11,7 @@ for each. All of a user's bookings on given days, in a series or not, can be can
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import islice
 
 from msgspec.structs import replace
 
@@ -323,15 +324,14 @@ def give_up_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         first, last = days.get(space_id, (0, 0))
         return first <= start_cell < last
 
-    ahead = [tables.bookings.by_id[each] for each in tables.bookings.upcoming_of(user_id, context.now_ms)]
-    bookings = [
-        each
-        for each in ahead
-        if is_then(each.space_id, each.start_cell) and each.start_cell * CELL_MS > context.now_ms
-    ]
-    bookings.sort(key=lambda each: (each.start_cell, each.id))
+    first_cell = max(context.now_ms // CELL_MS + 1, min((first for first, _ in days.values()), default=0))
+    end_cell = max((last for _, last in days.values()), default=0)
+    candidates = tables.bookings.starting_in(user_id, first_cell, end_cell)
+    matches = (booking for booking in candidates if is_then(booking.space_id, booking.start_cell))
+    bookings = list(islice(matches, MAX_GIVEN_UP + 1))
     if len(bookings) > MAX_GIVEN_UP:
         return context.refuse("too-many-affected", details=Limit(MAX_GIVEN_UP))
+    bookings.sort(key=lambda booking: (booking.start_cell, booking.id))
     for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
         waiter = tables.waitlist.by_id[waiter_id]
         if waiter.status == "waiting" and is_then(waiter.want.space_id, waiter.want.start_cell):

@@ -31,6 +31,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.store.expiry_queue import expired_keys
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 DAY_MS = 24 * 3600 * 1000
@@ -103,6 +104,8 @@ def count(tables: Tables, address: str, network: str, now_ms: int) -> None:
 def count_key(tables: Tables, key: str, now_ms: int) -> None:
     """Something is mailed, or asked for, under a key; the empty one is not known."""
     known = tables.notifications.codes_asked
+    if key in known and tables.is_expired(_count_ends_ms(known[key])):
+        del known[key]
     if key and (key in known or len(known) < MAX_CODE_ROWS + ROWS_BESIDE):
         asked = known.get(key) or CodesAsked(key, 0, now_ms)
         tables.notifications.put_codes_asked(structs.replace(asked, count=asked.count + 1))
@@ -110,7 +113,9 @@ def count_key(tables: Tables, key: str, now_ms: int) -> None:
 
 def has_declined(tables: Tables, address: str) -> bool:
     """Whether the owner of an address wants no codes."""
-    return bool(tables.notifications.declined) and mailbox_of(address) in tables.notifications.declined
+    declined = tables.notifications.declined
+    opt_out = declined.get(mailbox_of(address)) if declined else None
+    return opt_out is not None and not tables.is_expired(_opt_out_ends_ms(opt_out))
 
 
 def names_unconfirmed(tables: Tables, user_id: str, mailbox: str) -> bool:
@@ -141,9 +146,26 @@ def decline_address(
 
 
 def expire(tables: Tables) -> None:
-    """Forget the counts whose day is over, and refusals that are too old."""
-    asked, declined = tables.notifications.codes_asked, tables.notifications.declined
-    while asked and asked[next(iter(asked))].since_ms + DAY_MS <= tables.now_ms:
-        asked.popitem(last=False)
-    while declined and declined[next(iter(declined))].at_ms + DECLINED_MS <= tables.now_ms:
-        declined.popitem(last=False)
+    """Take the next step in deleting the counts whose day is over, and the opt-outs that are too old."""
+    store, most = tables.notifications, tables.expired_rows_per_entry
+    for key in expired_keys(store.codes_asked, _count_ends_ms, tables.now_ms, most):
+        del store.codes_asked[key]
+    for mailbox in expired_keys(store.declined, _opt_out_ends_ms, tables.now_ms, most):
+        del store.declined[mailbox]
+
+
+def has_expired(tables: Tables) -> bool:
+    """Whether `expire` has something to delete."""
+    store = tables.notifications
+    return bool(
+        expired_keys(store.codes_asked, _count_ends_ms, tables.now_ms, 1)
+        or expired_keys(store.declined, _opt_out_ends_ms, tables.now_ms, 1)
+    )
+
+
+def _count_ends_ms(asked: CodesAsked) -> int:
+    return asked.since_ms + DAY_MS
+
+
+def _opt_out_ends_ms(declined: Declined) -> int:
+    return declined.at_ms + DECLINED_MS

@@ -15,8 +15,6 @@ What happened before a user's settings were made or changed is not mailed: `addr
 
 from __future__ import annotations
 
-from itertools import islice
-
 from msgspec import structs
 
 from deskraft.statemachine.accounts.choices.model import Device
@@ -34,7 +32,7 @@ from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.policies import is_staff, tends_some_desk
 from deskraft.statemachine.booking.rooms.model import AttendeeNotified, Notice
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
-from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.budget import BOUNDED_VERSION, METERED_VERSION
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.notifications.bursts import may_see_bookings
 from deskraft.statemachine.delivery.notifications.model import (
@@ -131,9 +129,13 @@ def set_notifications(
         before.trusted_from_ms if confirmed else 0,
     )
     tables.notifications.put_settings(settings)
-    for booking_id in tables.bookings.upcoming_of(user_id, context.now_ms):
-        if (booking := tables.bookings.by_id[booking_id]).status == "confirmed":
-            tables.notifications.remind(booking, context.now_ms)
+    if settings.remind_minutes != before.remind_minutes or tables.version < METERED_VERSION:
+        upcoming = map(
+            tables.bookings.by_id.__getitem__, tables.bookings.upcoming_of(user_id, context.now_ms)
+        )
+        tables.notifications.remind_all(
+            [booking for booking in upcoming if booking.status == "confirmed"], context.now_ms
+        )
     position = context.record(NotificationsSet(user_id, asks, context.now_ms))
     if tables.version >= 2 and before.confirmed and before.address != command.address:
         context.record(AddressReplaced(user_id, before.address, before.language, context.now_ms))
@@ -185,8 +187,8 @@ def announce_reports(
     if not 0 < command.month <= MAX_MONTH:
         return context.refuse("malformed")
     position = len(context.events)
-    due = (each for each in tables.notifications.settings.values() if 0 < each.report_month < command.month)
-    for settings in list(islice(due, REPORTS_PER_ENTRY if tables.version >= BOUNDED_VERSION else None)):
+    most = REPORTS_PER_ENTRY if tables.version >= BOUNDED_VERSION else None
+    for settings in tables.notifications.due_reports(command.month, most):
         tables.notifications.note_report(settings.user_id, command.month)
         if settings.confirmed and tends_some_desk(tables, settings.user_id):
             context.record(ReportDue(settings.user_id, command.month - 1, context.now_ms))
@@ -207,7 +209,7 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
         return None if address_consent.has_declined(tables, settings.address) else settings
     if isinstance(event, Invited):
         invitation = tables.registration.invitations.get(event.invitation_id)
-        if invitation is None or not invitation.address:
+        if invitation is None or not invitation.address or tables.is_expired(invitation.expires_at_ms):
             return None
         return Notifications("", invitation.address, invitation.language, (), 0, False, 0, 0, "")
     if isinstance(event, AttendeeNotified):

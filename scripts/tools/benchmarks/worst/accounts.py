@@ -12,16 +12,19 @@ from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.factors.model import Factor, Passkey, UserFactors
 from deskraft.statemachine.accounts.groups.model import Group
 from deskraft.statemachine.accounts.login_throttle.model import LoginFailures
+from deskraft.statemachine.accounts.password_recovery.model import PendingReset
 from deskraft.statemachine.accounts.registration.model import Invitation
 from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount
 from deskraft.statemachine.accounts.sessions.model import Session
-from deskraft.statemachine.accounts.sso.model import LinkedIdentity, ProviderSession
+from deskraft.statemachine.accounts.sso.model import LinkedIdentity, ProviderSession, UsedFlow
 from deskraft.statemachine.accounts.sso_settings.model import Provider, PutProvider
 from deskraft.statemachine.accounts.tokens.model import AccessToken
 from deskraft.statemachine.accounts.users.model import AccountStatus
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Declined
+from deskraft.statemachine.delivery.address_consent.rules import DECLINED_MS
 from deskraft.statemachine.delivery.calendars.model import OpenCalendar
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
@@ -156,6 +159,19 @@ def add_requests(office: Office, due_ms: int, count: int) -> None:
     for booking in office.held_by_waiters[:count]:
         office.state.bookings.move(replace(booking, status="requested"))
         office.state.requests.put(OpenRequest(booking.id, due_ms))
+
+
+def add_expiring_rows(office: Office) -> None:
+    """Give everybody a reset link, and fill the tables of used flows, counted mails and opt-outs. All expire within a day."""
+    state, size, now_ms = office.state, office.size, office.now_ms
+    for person in office.people:
+        state.accounts.put_reset(PendingReset(person, person, secret_hash(person), now_ms, REVISION))
+    for number in range(size.table(limits.MAX_USED_FLOWS)):
+        state.sso.use(UsedFlow(f"flow{number}", now_ms))
+    for number in range(size.table(limits.MAX_CODE_ROWS)):
+        state.notifications.put_codes_asked(CodesAsked(f"network{number}", 1, now_ms))
+    for number in range(size.table(limits.MAX_DECLINED)):
+        state.notifications.put_declined(Declined(f"mailbox{number}", now_ms + DAY_MS - DECLINED_MS))
 
 
 def _settings(user_id: str) -> Notifications:

@@ -187,6 +187,13 @@ def _give_up_wanted(office: Office) -> Command:
     return GiveUpDays(((SPACE, cell(1), cell(1, office.size.request(limits.MAX_GIVEN_UP))),), "")
 
 
+@command(GiveUpDays, "of too many bookings", by=MEMBER, expect="too-many-affected")
+def _give_up_too_many(office: Office) -> Command:
+    for hour in range(limits.MAX_GIVEN_UP + 1):
+        office.add_booking(MEMBER, 0, cell(EMPTY_DAY, hour))
+    return GiveUpDays(((SPACE, cell(0), cell(EMPTY_DAY + 30)),), "")
+
+
 def _move(office: Office, booking: Booking) -> MoveBooking:
     return MoveBooking(
         booking.revision, office.want(booking.id, office.size.seats - 4, booking.start_cell + HOUR)

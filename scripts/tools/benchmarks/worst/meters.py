@@ -1,7 +1,8 @@
-"""Two measures of work: CPU time for the benchmark, and executed lines for tests, which must not depend on the machine."""
+"""Measures of work: CPU time for the benchmark, and executed lines or instructions for tests, which must not depend on the machine."""
 
 from __future__ import annotations
 
+import inspect
 import resource
 import sys
 from collections.abc import Iterator
@@ -46,6 +47,8 @@ class Meter:
 class LineMeter(Meter):
     """Lines of the product that were executed; each round of a loop or comprehension counts. Work inside built-ins does not."""
 
+    opcodes = False  # whether instructions are counted instead
+
     def __init__(self) -> None:
         self._lines = 0
 
@@ -62,11 +65,22 @@ class LineMeter(Meter):
             return count
 
         def enter(frame: FrameType, _event: str, _argument: object) -> Any:
-            return count if frame.f_globals.get("__name__", "").startswith("deskraft.") else None
+            if not frame.f_globals.get("__name__", "").startswith("deskraft."):
+                return None
+            frame.f_trace_opcodes, frame.f_trace_lines = self.opcodes, not self.opcodes
+            return count
 
+        if (own_frame := inspect.currentframe()) is not None:
+            own_frame.f_trace_opcodes = self.opcodes  # Python 3.12 needs this before `settrace`
         before = sys.gettrace()
         sys.settrace(enter)
         try:
             yield
         finally:
             sys.settrace(before)
+
+
+class InstructionMeter(LineMeter):
+    """Bytecode instructions of the product that were executed. Work inside built-ins does not count."""
+
+    opcodes = True

@@ -9,6 +9,8 @@ def _(office: Office) -> Command: ...
 def _(office: Office) -> None: ...
 
 read("/api/v1/admin/users", "?limit=200")     # `PLACEHOLDERS` in reads.py fills the path
+
+A command's cases also check that it charges for its work (`charges.py`). Declare a costly refusal as a case of its own, with `expect`.
 """
 
 from __future__ import annotations

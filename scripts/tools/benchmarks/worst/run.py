@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import asdict
 from functools import partial
 from multiprocessing.connection import Connection
+from typing import TypeVar
 
 from deskraft.demo import say
 from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
@@ -30,6 +31,8 @@ from scripts.tools.benchmarks.worst.sizes import SIZES
 
 TARGET_MS = 50.0
 
+Result = TypeVar("Result")
+
 
 def names(parts: Iterable[str] = ("",)) -> list[str]:
     """The cases whose names contain one of these texts."""
@@ -43,12 +46,14 @@ def measure(
     """The work of each case. The office stays as it is. An entry's case is given up after `cpu_seconds`."""
     for name in chosen:
         if name in ENTRIES:
-            yield from _in_fork(partial(entries.measure, ENTRIES[name], office, meter, cpu_seconds)).items()
+            yield from in_fork(partial(entries.measure, ENTRIES[name], office, meter, cpu_seconds)).items()
     if cases := [REQUESTS[name] for name in chosen if name in REQUESTS]:
-        yield from _in_fork(partial(requests.measure, cases, office, meter)).items()
+        yield from in_fork(partial(requests.measure, cases, office, meter)).items()
 
 
-def _in_fork(task: Callable[[], dict[str, Work]]) -> dict[str, Work]:
+def in_fork(task: Callable[[], Result]) -> Result:
+    """Run a task in a copy of this process."""
+
     def child(pipe: Connection) -> None:
         gc.freeze()  # as a node does with its state
         pipe.send(task())
@@ -60,7 +65,7 @@ def _in_fork(task: Callable[[], dict[str, Work]]) -> dict[str, Work]:
     theirs.close()
     with ours:
         try:
-            found: dict[str, Work] = ours.recv()
+            found: Result = ours.recv()
         except EOFError:
             raise RuntimeError("a worst case raised an exception; its traceback is above") from None
         finally:

@@ -17,7 +17,7 @@ from deskraft.statemachine.delivery.notifications.model import Burst, Reminder
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import PendingChange
 from deskraft.statemachine.store import timers as kinds
-from scripts.tools.benchmarks.worst.accounts import add_requests
+from scripts.tools.benchmarks.worst.accounts import add_expiring_rows, add_requests
 from scripts.tools.benchmarks.worst.office import ADMIN, MEMBER, SPACE, Office, cell
 from scripts.tools.benchmarks.worst.registry import timer
 from scripts.tools.model.builders import DAY_MS, HOUR_MS
@@ -114,6 +114,12 @@ def _unused_accounts(office: Office) -> None:
 @timer("expiry", "sessions, tokens and invitations expire")
 def _expiry(office: Office) -> None:
     office.now_ms += 3 * HOUR_MS
+
+
+@timer("expiry", "reset links, used flows and counts of mails expire")
+def _expiry_of_links_and_counts(office: Office) -> None:
+    add_expiring_rows(office)
+    office.now_ms += DAY_MS
 
 
 @timer("archive", "bookings are archived")

@@ -1,0 +1,87 @@
+"""Compares the instructions that each command executes with the work that it charges (`statemachine/budget.py`).
+
+Every declared worst case runs three times, because a refusal can cost as much as a success: sent by a user who has nothing to do with it,
+as declared, and once more when it has had its effect.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import NamedTuple
+
+from deskraft.statemachine import limits
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.protocol import Command, encode_batch
+from scripts.tools.benchmarks.worst import accounts, run
+from scripts.tools.benchmarks.worst.meters import InstructionMeter
+from scripts.tools.benchmarks.worst.office import MEMBER, REGULAR, REVISION, Office, cell
+from scripts.tools.benchmarks.worst.registry import ENTRIES, EntryCase
+from scripts.tools.benchmarks.worst.sizes import Size
+
+CROWDED = Size(128, 1_000, 100, 1_500, 0.1, 0.1)
+HOARDED_BOOKINGS = 3_000  # of each of the two members
+FIRST_HOARDED_DAY = 10
+HOARDED_SEATS = 10
+
+INSTRUCTIONS_PER_WORK = (
+    160  # a unit is roughly a microsecond, or 50 to 100 instructions; the rest is tolerance
+)
+FREE_INSTRUCTIONS = 5_000  # of any entry with one command
+
+
+class Charge(NamedTuple):
+    """What an entry with one command executed and charged, with the timers that were due."""
+
+    name: str
+    code: str
+    instructions: int
+    work: int
+
+    @property
+    def is_too_low(self) -> bool:
+        """Whether the command did much more than it charged for."""
+        return self.instructions > FREE_INSTRUCTIONS + INSTRUCTIONS_PER_WORK * self.work
+
+
+def crowded_office() -> Office:
+    """An office in which the members who send the commands hold thousands of bookings, in series."""
+    office = accounts.fill(Office(CROWDED))
+    state = office.state
+    for first_seat, user_id in ((20, MEMBER), (20 + HOARDED_SEATS, REGULAR)):
+        ids = [
+            office.add_booking(
+                user_id, first_seat + number % HOARDED_SEATS, cell(FIRST_HOARDED_DAY, number // HOARDED_SEATS)
+            ).id
+            for number in range(HOARDED_BOOKINGS)
+        ]
+        for first in range(0, len(ids), limits.MAX_SERIES_BOOKINGS):
+            booking_ids = tuple(ids[first : first + limits.MAX_SERIES_BOOKINGS])
+            state.bookings.add_series(
+                Series(f"{user_id}{first}", user_id, "FREQ=DAILY", booking_ids, office.now_ms, REVISION)
+            )
+    return office
+
+
+def measure(office: Office, names: list[str]) -> list[Charge]:
+    """The charges of these cases. The office stays as it is."""
+    return [charge for name in names for charge in run.in_fork(partial(_measure_case, ENTRIES[name], office))]
+
+
+def _measure_case(case: EntryCase, office: Office) -> list[Charge]:
+    built = case.build(office)
+    office.batch()  # does what the preparation has left due
+    assert built is not None, "a timer has no command"
+    command = built[0] if isinstance(built, list) else built
+    stranger = REGULAR if case.by == MEMBER else MEMBER
+    by_stranger = run.in_fork(partial(_send, office, f"{case.name}, by another user", command, stranger))
+    declared = _send(office, case.name, command, case.by)
+    assert declared.code == case.expect, declared
+    return [by_stranger, declared, _send(office, f"{case.name}, repeated", command, case.by)]
+
+
+def _send(office: Office, name: str, command: Command, user_id: str) -> Charge:
+    state, meter = office.state, InstructionMeter()
+    payload = encode_batch(office.now_ms, [office.envelope_of(command, user_id)])
+    with meter.running():
+        applied = state.apply(state.index + 1, payload)
+    return Charge(name, applied.results[0][3].code, int(meter.read()), applied.work)
