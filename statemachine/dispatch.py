@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from importlib import import_module
 from typing import get_args
 
+from deskraft.statemachine import deferred
 from deskraft.statemachine.accounts.factors import checks as factor_checks
 from deskraft.statemachine.accounts.security_log import rules as security_log
 from deskraft.statemachine.accounts.tokens import rules as tokens
@@ -67,12 +68,12 @@ def _missing_factor(tables: Tables, envelope: Envelope, rule: Rule) -> Code | No
 
 
 def is_busy(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule) -> bool:
-    """Whether the command has to wait for a later entry: the budget is spent, or earlier waiters for its seats are not served yet."""
-    if not rule.session:
-        return False
-    if not context.may_start:
+    """Whether the command has to wait for a later entry: the budget is spent, or deferred work that it depends on is not done yet."""
+    if rule.session and not context.may_start:
         return True
-    if not tables.waitlist.queues:
+    if not deferred.before_command(tables, context, envelope, rule):
+        return True
+    if not rule.session or not tables.waitlist.queues:
         return False
     return not rechecks.clear_the_way(tables, context, rule.places(envelope.command) if rule.places else ())
 

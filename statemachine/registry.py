@@ -37,6 +37,9 @@ class Rule(Struct, frozen=True, kw_only=True):
     bulk: bool  # Its work grows with the request or the data, so it has the bulk allowance of an entry.
     attributed: bool  # It carries the caller's address and device, and may enter the security log.
     places: Places | None  # It takes or waits for seats; earlier waiters are served first.
+    takes_dates: (
+        bool  # It takes seats for whole dates, so it waits for all deferred work of the spaces that it names.
+    )
 
     def needs_step_up(self, tables: Tables, user_id: str, command: Struct) -> bool:
         """Whether this command of this user is sensitive."""
@@ -59,6 +62,7 @@ def rule(
     bulk: bool = False,
     attributed: bool = True,
     places: Callable[[C], Iterable[BookSeat]] | None = None,
+    takes_dates: bool = False,
 ) -> Callable[[Apply[C, P]], Apply[C, P]]:
     """Register the rule of a command; `Rule` explains the traits.
 
@@ -87,6 +91,7 @@ def rule(
             bulk=bulk,
             attributed=attributed,
             places=places,
+            takes_dates=takes_dates,
         )
         return apply
 

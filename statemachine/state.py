@@ -154,9 +154,7 @@ class State(Queries):
             if not self.goes_on_without_keys(scope, command):
                 return context.refuse("too-many-keys")
             lasting, keep_ms = False, KEEP_NODE_KEY_MS
-        if (not context.may_start or self.waitlist.queues) and dispatch.is_busy(
-            self, context, envelope, rule
-        ):
+        if dispatch.is_busy(self, context, envelope, rule):
             return context.refuse("busy")
         outcome = dispatch.run(self, context, envelope, rule)
         if (

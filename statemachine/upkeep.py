@@ -8,6 +8,7 @@ one entry, and from version 3 on no more than its work budget allows (`budget.py
 
 from __future__ import annotations
 
+from deskraft.statemachine import deferred
 from deskraft.statemachine.accounts.deletion import rules as deletion
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
@@ -125,6 +126,8 @@ def carry_out(tables: Tables, context: ApplyContext) -> None:
                 # Only this recheck is given up: left in place, it would hold up that day's waitlist for ever.
                 tables.waitlist.drop_recheck(subject_id)
                 tables.timers.resume(due)
+            continue
+        if not deferred.before_timer(tables, context, due, subject_id):
             continue
         if due.startswith(WAITER_DUE):
             waiter = tables.waitlist.by_id[subject_id]

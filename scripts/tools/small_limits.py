@@ -66,6 +66,13 @@ PIECES: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.statemachine.store.expiry_queue.STALE_ENDS_KEPT": SIZES,
 }
 
+# A work budget so small that an entry has room for about one step of deferred work, and commands often get `busy`.
+TINY_BUDGET: Final[Mapping[str, int]] = {
+    "deskraft.statemachine.budget.ENTRY_WORK": 20,
+    "deskraft.statemachine.budget.COMMAND_WORK": 10,
+    "deskraft.statemachine.booking.waitlist.refit.MAX_REFITTED_AT_ONCE": 1,
+}
+
 
 def drawn_limits(dice: random.Random, share: float) -> dict[str, int]:
     """With a probability of `share` most of PIECES, each at one of its sizes; else none."""

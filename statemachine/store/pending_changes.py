@@ -13,6 +13,13 @@ class PendingChangeStore:
         self._timers = timers
         self.by_revision: dict[str, PendingChange] = {}
 
+    def running(self) -> list[PendingChange]:
+        """The changes that will be finished, oldest first: all but those whose timer an operator has skipped."""
+        suspended = self._timers.suspended
+        return [
+            change for change in self.by_revision.values() if CHANGE_DUE + change.revision not in suspended
+        ]
+
     def put(self, change: PendingChange) -> None:
         """Add one, or note how far it has come."""
         self.by_revision[change.revision] = change

@@ -25,8 +25,11 @@ def departures(batches: list[Batch], make_state: MakeState = State) -> list[str]
     for index, batch in enumerate(batches, 1):
         applied = state.apply(index, encoded(batch))
         model.tick(batch[0])
-        expected = [model.decide(envelope, REVISIONS) for envelope in batch[1]]
         answered = [outcome.code for _, _, _, outcome in applied.results]
+        expected = [
+            model.decide(envelope, REVISIONS, is_busy=code == "busy")
+            for envelope, code in zip(batch[1], answered, strict=True)
+        ]
         if expected != answered:
             found.append(f"entry {index}: {answered} instead of {expected}")
         live = {booking.id for booking in state.bookings.by_id.values() if booking.status == "confirmed"}

@@ -50,13 +50,17 @@ class Model:
     bookings: dict[str, Taken] = field(default_factory=dict)
     # fingerprint, end, code
     keys: dict[tuple[str, str], tuple[bytes, int, str]] = field(default_factory=dict)
+    commands_in_entry: int = 0
 
     def tick(self, stamp_ms: int) -> None:
+        self.commands_in_entry = 0
         self.now_ms = max(self.now_ms, stamp_ms)
         self.sessions = {sid: session for sid, session in self.sessions.items() if session[2] > self.now_ms}
         self.keys = {name: known for name, known in self.keys.items() if known[1] > self.now_ms}
 
-    def decide(self, envelope: Envelope, revisions: dict[str, str]) -> str:
+    def decide(self, envelope: Envelope, revisions: dict[str, str], *, is_busy: bool = False) -> str:
+        """The model counts no work, so it is told when the rules said `busy`. It agrees only where they may, and then changes nothing."""
+        self.commands_in_entry += 1
         name = (envelope.scope, envelope.key)
         if name in self.keys:
             fingerprint, _, code = self.keys[name]
@@ -65,6 +69,8 @@ class Model:
             return code
         if self.now_ms > envelope.deadline_ms:
             return "deadline-passed"
+        if is_busy and self.commands_in_entry > 1 and envelope.session_id in self.sessions:
+            return "busy"
         code = self.carry_out(envelope, revisions)
         if code not in FORGETTABLE:
             kept = 15_000 if envelope.keep_ms <= 15_000 else 86_400_000

@@ -48,6 +48,8 @@ DRIVEN_SHARE = 0.5  # of the worlds from the next seed on; lower ones are record
 FIRST_DRIVEN_SEED = 9_000_000
 FIXED_DESKS_SHARE = 0.3  # of the worlds from the next seed on
 FIRST_FIXED_DESKS_SEED = 10_000_000
+DEFERRING_SHARE = 0.25  # of the worlds from the next seed on
+FIRST_DEFERRING_SEED = 11_000_000
 ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
 
@@ -84,6 +86,7 @@ class Settings:
     quotas: bool = False  # its administrators set quotas and import: see `quotas`
     passes: bool = False  # the annex requires them, unless there are quotas: see `passes`
     fixed_desks: bool = False  # they have fixed desks: see `assignments`
+    defers: bool = False  # the work budget is tiny, and later entries settle the bookings of its changes
     meetings: bool = False  # there is a space of rooms: see `rooms`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
     reads_after_answers: bool = False  # every member is read the moment that any has answered a write
@@ -156,6 +159,8 @@ class Settings:
             passes=stream(seed, "passes drawn").random() < PASSES_SHARE,
             fixed_desks=seed >= FIRST_FIXED_DESKS_SEED
             and stream(seed, "fixed desks drawn").random() < FIXED_DESKS_SHARE,
+            defers=seed >= FIRST_DEFERRING_SEED
+            and stream(seed, "deferring drawn").random() < DEFERRING_SHARE,
             meetings=stream(seed, "meetings drawn").random() < MEETINGS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,
         )

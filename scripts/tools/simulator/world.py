@@ -53,7 +53,7 @@ from scripts.tools.simulator.workloads.clients import Clients, Operation
 from scripts.tools.simulator.workloads.product import Product
 from scripts.tools.simulator.workloads.readers import Readers
 from scripts.tools.simulator.workloads.visitors import Visitors
-from scripts.tools.small_limits import limited
+from scripts.tools.small_limits import TINY_BUDGET, limited
 
 __all__ = ["Operation", "Settings", "ViolationError", "World"]
 
@@ -211,7 +211,8 @@ class World:
         forgets = FORGETS_SOON if self.settings.forgets_soon else {}
         archives = ARCHIVES_SOON if self.settings.archives else {}
         pace = RESTS_SOON if self.settings.driven else SPEAKS_SELDOM
-        limits = {**COMPARED_OFTEN, **pace, **forgets, **archives, **self.settings.small_limits}
+        budget = TINY_BUDGET if self.settings.defers else {}
+        limits = {**COMPARED_OFTEN, **pace, **forgets, **archives, **budget, **self.settings.small_limits}
         with limited(limits), self.upgrades.news():
             self._run()
 

@@ -41,7 +41,7 @@ from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-@rule(AssignSeat, bulk=True)
+@rule(AssignSeat, bulk=True, takes_dates=True)
 def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command: AssignSeat) -> Outcome:
     """Give a person a fixed desk, and keep or cancel the bookings in its way."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
@@ -70,7 +70,7 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome("ok", context.index, position, assignment)
 
 
-@rule(ImportAssignments, admin=True, bulk=True)
+@rule(ImportAssignments, admin=True, bulk=True, takes_dates=True)
 def import_assignments(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportAssignments
 ) -> Outcome:
@@ -152,7 +152,7 @@ def release_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return _set_released(tables, context, actor_id, before, replace(before, released=released), (first, last))
 
 
-@rule(ReclaimDays, attributed=False)
+@rule(ReclaimDays, attributed=False, takes_dates=True)
 def reclaim_days(tables: Tables, context: ApplyContext, envelope: Envelope, command: ReclaimDays) -> Outcome:
     """Take back the dates of a range that were given away, unless one of them is booked, or the holder may not have a second seat then."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id

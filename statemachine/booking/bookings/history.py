@@ -75,6 +75,13 @@ def placed_at_ms(tables: Tables, booking: Booking) -> int:
     return at_ms
 
 
+def placing_step(tables: Tables, booking: Booking) -> BookingChange:
+    """The step that gave a live booking its present seat and time."""
+    steps = steps_of(tables, booking)
+    moves = (step for step in reversed(steps) if step.kind in ("moved", "ended", "change-declined"))
+    return next(moves, steps[0])
+
+
 def _step(booking: Booking, kind: StepKind, at_ms: int, by_user_id: str, reason: str) -> BookingChange:
     return BookingChange(
         booking.id,

@@ -32,6 +32,7 @@ from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
 from deskraft.statemachine.booking.passes.charging import charge_change
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces import pending as pending_changes
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 _STEPS: dict[Cause, StepKind] = {"": "moved", "ended": "ended", "declined": "change-declined"}
@@ -52,6 +53,8 @@ def relocate(
 
     With `due_ms` the place waits for approval until then, and what was approved stays held meanwhile. `want` is the request of a move.
     """
+    if tables.pending_changes.by_revision:
+        pending_changes.notify_if_due(tables, context, before)
     status: BookingStatus = "requested" if due_ms else "confirmed"
     booking = Booking(
         before.id, place.space_id, place.seat_id, before.user_id, place.start_cell, place.end_cell, status, before.created_at_ms, 0,

@@ -5,27 +5,38 @@ once; a timer then walks over the space's bookings, seat by seat and day by day,
 
 A booking that was placed between the review and the change is kept and its holder is told: nothing is cancelled unreviewed. One that
 was placed after the change is left alone.
+
+From version 4 on, nothing gets to a booking before the walk does. A command or timer first cancels it if the walk would (`cancel_if_due`,
+called by `deferred.py`). One that is kept needs only its notice, and gets it before it moves (`notify_if_due`).
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from operator import itemgetter
 
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
-from deskraft.statemachine.booking.bookings.history import placed_at_ms
+from deskraft.statemachine.booking.bookings.history import placed_at_ms, placing_step
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingAffected
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.keys import days_of
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import closed_around
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, PendingChange, Timetable, seat_name
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    OnAffected,
+    PendingChange,
+    Timetable,
+    seat_name,
+)
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
+CATCH_UP_VERSION = 4  # the version since when pending work is applied before a booking is touched
+JUDGING_WORK = 5  # of a booking against ranges; timetables take four times as much
 BOOKING_WORK = 60  # of judging one booking and freeing its cells, without its event
 SORTED_PER_WORK = 8
 
@@ -77,18 +88,55 @@ def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
                 return
             advanced = True
             for booking_id in by_day.get(day, ()):
-                _settle(
-                    tables,
-                    context,
-                    change,
-                    tables.bookings.by_id[booking_id],
-                    is_closing=is_closing,
-                    is_shrunk=seat_id in shrunk,
+                booking = tables.bookings.by_id[booking_id]
+                context.work += BOOKING_WORK
+                fate = _fate(
+                    tables, context, change, booking, is_closing=is_closing, is_shrunk=seat_id in shrunk
                 )
+                if fate == "cancel":
+                    _cancel(tables, context, change, booking)
+                elif fate == "keep":
+                    context.record(BookingAffected(booking, change.reason, context.now_ms))
     tables.pending_changes.drop(revision)
 
 
-def _settle(
+def cancel_if_due(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Cancel a booking now if a pending change would cancel it later."""
+    for change, fate in _fates(tables, context, booking):
+        if fate == "cancel":
+            context.work += BOOKING_WORK
+            _cancel(tables, context, change, booking)
+            return
+
+
+def notify_if_due(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Give a booking that is about to move the notices that pending changes owe it. Their walks skip it afterwards."""
+    if tables.version >= CATCH_UP_VERSION:
+        for change, _ in _fates(tables, context, booking):
+            context.record(BookingAffected(booking, change.reason, context.now_ms))
+
+
+def _fates(
+    tables: Tables, context: ApplyContext, booking: Booking
+) -> Iterator[tuple[PendingChange, OnAffected]]:
+    """What the changes whose walks have not reached a booking will do to it, oldest first."""
+    seat_id, day = booking.seat_id, booking.start_cell // CELLS_PER_DAY
+    context.work += len(tables.pending_changes.by_revision) // SORTED_PER_WORK
+    for change in tables.pending_changes.running():
+        if (
+            change.space_id != booking.space_id
+            or change.seat_id not in ("", seat_id)
+            or (seat_id, day) < (change.next_seat_id, change.next_day)
+        ):
+            continue
+        context.work += JUDGING_WORK * (4 if change.timetables else 1)
+        context.work += (len(change.seat_ids) + len(change.shrunk)) // 64
+        is_closing, is_shrunk = not change.seat_ids or seat_id in change.seat_ids, seat_id in change.shrunk
+        if fate := _fate(tables, context, change, booking, is_closing=is_closing, is_shrunk=is_shrunk):
+            yield change, fate
+
+
+def _fate(
     tables: Tables,
     context: ApplyContext,
     change: PendingChange,
@@ -96,21 +144,31 @@ def _settle(
     *,
     is_closing: bool,
     is_shrunk: bool,
-) -> None:
-    context.work += BOOKING_WORK
+) -> OnAffected | None:
+    """What the change does to a booking; None if it is not affected."""
     is_overfull = is_shrunk and rooms.is_overfull(tables, booking)
     if (
         booking.status not in LIVE
         or booking.end_cell * CELL_MS <= context.now_ms
         or not (is_overfull or (is_closing and _is_closed(change, booking)))
     ):
-        return
-    placed_ms = placed_at_ms(tables, booking)
-    if placed_ms >= change.at_ms and _index_of(booking.revision) >= _index_of(change.revision):
-        return
-    if change.then == "keep" or placed_ms > change.reviewed_at_ms:
-        context.record(BookingAffected(booking, change.reason, context.now_ms))
-        return
+        return None
+    if tables.version >= CATCH_UP_VERSION:
+        step = placing_step(tables, booking)
+        placed_ms = step.at_ms
+        is_newer = placed_ms >= change.at_ms and _position_of(step.revision) >= _position_of(change.revision)
+    else:
+        placed_ms = placed_at_ms(tables, booking)
+        is_newer = (
+            placed_ms >= change.at_ms
+            and _position_of(booking.revision)[0] >= _position_of(change.revision)[0]
+        )
+    if is_newer:
+        return None
+    return "keep" if placed_ms > change.reviewed_at_ms else change.then
+
+
+def _cancel(tables: Tables, context: ApplyContext, change: PendingChange, booking: Booking) -> None:
     actor = tables.accounts.users.get(change.by_user_id)
     cancel_and_free(
         tables, context, booking, actor.id if actor and actor.login_key else ERASED, change.reason
@@ -125,5 +183,5 @@ def _is_closed(change: PendingChange, booking: Booking) -> bool:
     return at < len(ranges) and ranges[at][0] < booking.end_cell
 
 
-def _index_of(revision: str) -> int:
-    return int(revision.partition(".")[0])
+def _position_of(revision: str) -> tuple[int, ...]:
+    return tuple(map(int, revision.split(".")))

@@ -27,6 +27,7 @@ from scripts.tools.model.rooms import violations as room_violations
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.workloads import assignments, factors, rooms
 from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.deferral import with_review
 from scripts.tools.simulator.workloads.passes import pass_complaints, pass_keeper
 from scripts.tools.simulator.workloads.people import (
     ANNEX,
@@ -207,6 +208,8 @@ class Product:
             if chosen_or_none is None:
                 return
             chosen = chosen_or_none
+            if world.settings.defers:
+                chosen = chosen[0], with_review(chosen[1], len(listed), state)
         self._do(person, name, *chosen, listed)
 
     def _do(self, person: Person, name: str, kind: str, command: Command, listed: tuple[str, ...]) -> None:
@@ -244,7 +247,7 @@ class Product:
         pending = (decode_facts(row.facts).id for row in state.archive.view().pending)
         bookings = {*state.bookings.by_id, *pending, *stored}
         return [
-            *complaints(self.acts, state, bookings),
+            *complaints(self.acts, state, bookings, defers=self._world.settings.defers),
             *(assignments.complaints(state) if self._fixed_desks else ()),
             *room_violations(state),
             *token_complaints(self.acts, state),

@@ -59,6 +59,7 @@ from deskraft.statemachine.spaces.imports.model import ImportBookings, Imported,
 from deskraft.statemachine.spaces.spaces.model import SeatRevised, SpaceRevised
 from deskraft.statemachine.state import State
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints
+from scripts.tools.simulator.workloads.deferral import OwedBookings
 from scripts.tools.simulator.workloads.people import ANNEX, HEAD, HOURS, closed_days, opening_of
 from scripts.tools.simulator.workloads.quotas import Held, Quotas, Range
 
@@ -69,10 +70,10 @@ EventPosition = tuple[int, int]
 ALWAYS = (0, 1 << 40)
 
 
-def complaints(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
+def complaints(acts: list[Act], state: State, bookings: Container[str], *, defers: bool = False) -> list[str]:
     """Everything that is not as it was promised."""
     events = [(row[:2], row[2]) for row in state.feed.after((0, 0), len(state.feed))]
-    replay = Replay(acts)
+    replay = Replay(acts, defers=defers)
     for place, event in events:
         replay.see(place, event)
     replay.end(state)
@@ -83,8 +84,10 @@ def complaints(acts: list[Act], state: State, bookings: Container[str]) -> list[
 class Replay:
     """The annex as its events describe it."""
 
-    def __init__(self, acts: list[Act]) -> None:
+    def __init__(self, acts: list[Act], *, defers: bool = False) -> None:
         self.found: list[str] = []
+        self._defers = defers  # then the waitlist need only be served by the end
+        self._owed = OwedBookings()
         self._changes = {
             (act.operation.outcome.index, act.operation.outcome.position): act
             for act in acts
@@ -134,7 +137,7 @@ class Replay:
 
     def see(self, place: EventPosition, event: Event) -> None:
         """The next event."""
-        if place[0] != self._index:
+        if place[0] != self._index and not self._defers:
             self._nobody_waits_in_vain((self._index, 0))
             self._index = place[0]
         if event.at_ms > self._now_ms:
@@ -143,6 +146,8 @@ class Replay:
             for booking_id in over:
                 self._over[booking_id] = self._live.pop(booking_id)
         self._by_who_may(place, event)
+        if violation := self._owed.see(event):
+            self._complain(place, violation)
         match event:
             case StaffChanged(user_id=user_id, staff_of=staff_of):
                 self._staff[user_id] = staff_of
@@ -282,6 +287,10 @@ class Replay:
         self._settled(place)
         act = self._changes.get(place)
         names = {booking.id for booking in touched}
+        consent = None if act is None else getattr(act.operation.command, "consent", None)
+        if consent is not None and consent.review is not None:
+            self._owed.add(touched, consent.then, consent.review)
+            return
         if act is not None and names != set(act.listed):
             self._complain(
                 place,
@@ -458,6 +467,7 @@ class Replay:
     def end(self, state: State) -> None:
         """After the last event."""
         self._settled((state.index, 0))
+        self.found += self._owed.unsettled()
         self._nobody_waits_in_vain((state.index, 0))
 
 

@@ -1,0 +1,124 @@
+"""Applies what is pending for a command or timer before it runs, so that deferring work never changes what becomes of a booking.
+
+A rule declares nothing for this. What a command touches is read from its fields, at any depth:
+
+- `booking_id` and `series_id` name bookings. The command also waits for their overdue release or lapse.
+- A place (`BookSeat`) names the bookings that may be in its way.
+- A command of the `booking` area also names the bookings of its sender and of every `user_id`, which count against their limits.
+  Only a bulk command looks at more than FEW_BOOKINGS of them.
+- A bulk command with another `space_id` may touch any booking there, so it waits until the space's pending change is finished.
+
+`spaces/spaces/pending.py` has the work itself. The waitlist catches up afterwards (`booking/waitlist/rechecks.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import Struct
+
+from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat
+from deskraft.statemachine.booking.bookings.placement import end_of
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.registry import Rule
+from deskraft.statemachine.spaces.spaces import pending
+from deskraft.statemachine.spaces.spaces.model import seat_name
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import BOOKING_DUE, REQUEST_DUE
+
+FEW_BOOKINGS = 200
+RECORD_WORK = 4  # of reading the fields of one record of a command
+
+
+def before_command(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule) -> bool:
+    """Apply what is pending for the bookings that a command touches. False when it has to wait for a later entry."""
+    first = tables.timers.first()
+    if first is None or first[0] > context.now_ms or tables.version < pending.CATCH_UP_VERSION:
+        return True  # all deferred work is timers that are due
+    changing = {change.space_id for change in tables.pending_changes.running()}
+    records = list(_records(envelope.command))
+    context.work += RECORD_WORK * len(records)
+    if rule.bulk or rule.takes_dates:
+        spaces = _values([record for record in records if not isinstance(record, BookSeat)], "space_id")
+        if not changing.isdisjoint(spaces):
+            return False
+        if rule.takes_dates and any(tables.waitlist.rechecks.get(space_id) for space_id in spaces):
+            return False
+    if any(_is_overdue(tables, context, booking_id) for booking_id in _named(tables, records)):
+        return False
+    context.verdicts.clear()
+    is_first = True
+    for booking_id in _touched(tables, context, envelope, rule, records) if changing else ():
+        context.work += 1
+        booking = tables.bookings.by_id.get(booking_id)
+        if booking is not None and booking.space_id in changing and booking.status in LIVE:
+            if context.exhausted and not is_first:
+                return False
+            is_first = False
+            pending.cancel_if_due(tables, context, booking)
+    return True
+
+
+def before_timer(tables: Tables, context: ApplyContext, timer: str, subject_id: str) -> bool:
+    """Apply what is pending for the booking that a timer is about, if any. False when the timer is no longer due then."""
+    if tables.version < pending.CATCH_UP_VERSION or not tables.pending_changes.by_revision:
+        return True
+    if (booking := tables.bookings.by_id.get(subject_id)) is not None:
+        pending.cancel_if_due(tables, context, booking)
+    due_ms = tables.timers.due_ms.get(timer)
+    return due_ms is not None and due_ms <= context.now_ms
+
+
+def _is_overdue(tables: Tables, context: ApplyContext, booking_id: str) -> bool:
+    """Whether the booking's deadline for check-in or approval has passed, and its timer has not had its turn."""
+    context.work += 1
+    deadlines = (tables.timers.due_ms.get(kind + booking_id) for kind in (BOOKING_DUE, REQUEST_DUE))
+    return any(due_ms is not None and due_ms <= context.now_ms for due_ms in deadlines)
+
+
+def _named(tables: Tables, records: list[Struct]) -> Iterator[str]:
+    """The ids of the bookings that a command names, directly or by their series."""
+    yield from _values(records, "booking_id")
+    for series_id in _values(records, "series_id"):
+        if (series := tables.bookings.series.get(series_id)) is not None:
+            yield from series.booking_ids
+
+
+def _touched(
+    tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule, records: list[Struct]
+) -> Iterator[str]:
+    """The ids of the bookings that a command may read or change. Some may be unknown, or come twice."""
+    bookings = tables.bookings
+    yield from _named(tables, records)
+    for want in records:
+        if isinstance(want, BookSeat) and 0 < end_of(want) - want.start_cell <= MAX_BOOKING_CELLS:
+            by_day = bookings.live_by_seat.get(seat_name(want.space_id, want.seat_id), {})
+            days = range(
+                (want.start_cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, end_of(want) // CELLS_PER_DAY + 1
+            )
+            context.work += len(days) // 4
+            yield from [booking_id for day in days for booking_id in by_day.get(day, ())]
+    if rule.places or "booking" in type(envelope.command).__module__.split("."):
+        for user_id in (envelope.scope, *_values(records, "user_id")):
+            own = bookings.by_user.get(user_id, ())
+            if rule.bulk or len(own) <= FEW_BOOKINGS:
+                yield from tuple(own)
+
+
+def _records(value: object) -> Iterator[Struct]:
+    """A command and all records in it."""
+    if isinstance(value, Struct):
+        yield value
+        if not isinstance(value, BookSeat):
+            for name in value.__struct_fields__:
+                yield from _records(getattr(value, name))
+    elif isinstance(value, tuple) and value and isinstance(value[0], Struct | None):
+        for item in value:
+            yield from _records(item)
+
+
+def _values(records: list[Struct], field: str) -> list[str]:
+    """The distinct values that the records have in a field, in order."""
+    return list(dict.fromkeys(value for record in records if (value := getattr(record, field, ""))))

@@ -1,0 +1,357 @@
+"""Deferring work changes when it is done, never what becomes of a booking, a seat or a pass."""
+
+from collections import Counter
+from functools import cache
+from random import Random
+from typing import get_args, get_type_hints
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from msgspec import Struct
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.assignments.model import (
+    EVERY_WEEKDAY,
+    NO_END,
+    AssignSeat,
+    NewAssignment,
+    ReclaimDays,
+    ReleaseDays,
+)
+from deskraft.statemachine.booking.bookings.model import BookingAffected, BookSeat, CancelBooking
+from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.rooms.model import (
+    BookRoom,
+    DeclineMeeting,
+    Invitations,
+    Invitee,
+    SetAttendees,
+)
+from deskraft.statemachine.booking.series.model import (
+    AnswerSeries,
+    BookSeries,
+    CancelSeries,
+    GiveUpDays,
+    MoveSeries,
+)
+from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.dispatch import RULES
+from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
+from deskraft.statemachine.spaces.spaces.model import (
+    Outage,
+    Policy,
+    PutSeat,
+    Review,
+    ReviseSpace,
+    SeatDetails,
+    SpaceRules,
+    ZoneRules,
+)
+from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.versions import VERSION
+from scripts.tools.model import judges
+from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
+from scripts.tools.model.logs import encoded, logs
+from scripts.tools.model.passes import violations
+from scripts.tools.small_limits import TINY_BUDGET, limited
+from tests.statemachine.test_budget import KEEP, Office, drain
+
+SEATS, DAYS, PEOPLE = ("A0", "A1", "A2", "A3"), 6, ("ann", "bob", "cat")
+ROOM, ON_REQUEST = "A3", "A2"
+RULES_OF_HQ = SpaceRules("hq", zones=(ZoneRules("asked", (), approval_minutes=190),))
+ROOM_DETAILS = SeatDetails("hq", ROOM, ROOM, kind="room", capacity=4)
+UTC = ((0, 0),)
+NO_BUDGET = {"deskraft.statemachine.budget.ENTRY_WORK": 1, "deskraft.statemachine.budget.COMMAND_WORK": 0}
+
+
+def seeds(count):
+    return [
+        *range(count),
+        *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(count, 10 * count)),
+    ]
+
+
+class Story(Office):
+    """A seed's bookings, changes and commands. It draws the same numbers whether its work is deferred or not."""
+
+    def __init__(self, seed, *, defers):
+        self.rng, self.defers = Random(seed), defers
+        self.notices, self.seen, self.accepted = Counter(), Counter(), []
+        super().__init__(len(SEATS))
+        self.person("cat")
+        self.ok(PutSeat(self.revision, False, ROOM_DETAILS, KEEP), "root")
+        self.ok(PutSeat(self.revision, False, SeatDetails("hq", ON_REQUEST, "Asked", "asked"), KEEP), "root")
+        assert self.set_rules(RULES_OF_HQ).ok
+        self.ok(SetCheckIn("hq", 15), "root")
+        for seat in SEATS:
+            wants = [self.want(f"{seat}-{day}", seat, day, 5, 4) for day in range(DAYS)]
+            guests = Invitations(tuple(map(Invitee, PEOPLE[1:]))) if seat == ROOM else None
+            self.ok(BookSeries(seat, "daily", True, tuple(wants), invitations=guests), self.owner(seat))
+
+    @property
+    def revision(self):
+        return self.state.spaces.by_id["hq"].revision
+
+    def owner(self, seat):
+        return PEOPLE[SEATS.index(seat) % len(PEOPLE)]
+
+    def raw(self, payload):
+        outcomes = super().raw(payload)
+        self.notices.update(
+            event.booking.id for _, event in self.applied.events if isinstance(event, BookingAffected)
+        )
+        return outcomes
+
+    def send(self, command, user):
+        """Send a command again while it gets `busy`, as its node does."""
+        envelope = self.envelope(command, session=f"s-{user}")
+        self.seen["pending"] += bool(self.state.pending_changes.by_revision)
+        for _ in range(1_000):
+            (outcome,) = self.batch(envelope)
+            if outcome.code != "busy":
+                return outcome
+            self.seen["busy"] += 1
+        raise AssertionError(f"{command} never starts")
+
+    def change(self):
+        rng = self.rng
+        first = OPEN_CELL + rng.randrange(2) * CELLS_PER_DAY + rng.choice((0, 7)) * HOUR
+        last = first + rng.randint(2, DAYS) * CELLS_PER_DAY
+        consent = replace(KEEP, then=rng.choice(("cancel", "cancel", "keep")))
+        closure = ReviseSpace(
+            "hq", self.revision, "HQ", "Europe/Moscow", 60, RULES_OF_HQ, ((first, last),), MAX_CELL, consent
+        )
+        outage = SeatDetails("hq", "A1", "A1", outages=(Outage(first, last, ""),))
+        seats = SeatDetails("hq", "A0", "A0", retired=True), replace(ROOM_DETAILS, capacity=2)
+        change = rng.choice(
+            (
+                closure,
+                closure,
+                PutSeat(self.revision, False, outage, consent),
+                ChangeSeats("hq", self.revision, (), seats, (), consent),
+            )
+        )
+        if self.defers:
+            consent = replace(consent, review=Review(0, "", self.now_ms))
+        elif (outcome := self.send(change, "root")).ok:
+            return
+        else:
+            consent = replace(consent, token=outcome.result.token)
+        assert self.send(replace(change, consent=consent), "root").ok
+
+    def act(self):
+        rng = self.rng
+        seat, day = rng.choice(SEATS), rng.choice((0, rng.randrange(DAYS)))
+        booking, owner = self.state.bookings.by_id[f"{seat}-{day}"], self.owner(seat)
+        hour, hours = rng.choice(((6, 3), (5, 2), (5, 6), (10, 3)))
+        want = self.want(booking.id, seat, rng.choice((day, day, DAYS + day)), hour, hours)
+        move = MoveBooking(want=want, from_revision=booking.revision)
+        days = ("hq", booking.start_cell, booking.start_cell + CELLS_PER_DAY)
+        command, user = rng.choice(
+            (
+                *[(move, owner)] * 4,
+                (MoveSeries(seat, (move,)), owner),
+                (CancelBooking(booking.id), owner),
+                (CancelSeries(seat, f"{seat}-{DAYS - 1}", ""), owner),
+                (GiveUpDays((days,), ""), owner),
+                (CheckIn(booking.id), owner),
+                (EndBooking(booking.id), owner),
+                (WriteNote(booking.id, "note"), owner),
+                (AnswerRequest(booking.id, hour > 5), "root"),
+                (AnswerSeries(seat, hour > 5, ""), "root"),
+                (SetAttendees(f"{ROOM}-{day}", Invitations(())), self.owner(ROOM)),
+                (DeclineMeeting(f"{ROOM}-{day}"), "bob"),
+                (replace(want, booking_id=f"new-{len(self.accepted)}"), "root"),
+            )
+        )
+        self.accepted.append((type(command).__name__, self.send(command, user).ok))
+
+    def run(self):
+        """Today's bookings last from 11:00 to 15:00, and no-shows are released at 11:15."""
+        self.now_ms += 3 * HOUR_MS - 60_000
+        drain(self)
+        for _ in range(2):
+            self.change()
+            for _ in range(8):
+                self.now_ms += self.rng.choice((0, 0, 30_000))
+                self.act()
+            self.now_ms += 12 * 60_000 * self.rng.randrange(2)
+            self.act()
+        drain(self)
+        assert not self.state.pending_changes.by_revision
+        bookings = self.state.bookings.by_id.values()
+        return (
+            self.accepted,
+            {
+                booking.id: (booking.status, booking.seat_id, booking.start_cell, booking.end_cell)
+                for booking in bookings
+            },
+            # A kept booking that ends before the walk reaches it needs no notice, nor does a meeting that has shrunk to fit.
+            {b.id: self.notices[b.id] for b in bookings if not b.cancelled_at_ms and b.seat_id != ROOM},
+        )
+
+
+@pytest.mark.parametrize("seed", seeds(20))
+def test_a_deferred_change_ends_as_an_immediate_one_whatever_happens_meanwhile(seed):
+    expected = Story(seed, defers=False).run()
+    with limited(TINY_BUDGET):
+        story = Story(seed, defers=True)
+        assert story.run() == expected
+    assert story.seen["pending"]
+
+
+def closed_office(version=VERSION):
+    """The last of many bookings, `A1-5`, is about to be cancelled. Call it under TINY_BUDGET."""
+    office = Office(2, version)
+    for seat in ("A0", "A1"):
+        for day in range(1, 6):
+            office.ok(office.want(f"{seat}-{day}", seat, day, 5, 4), "ann")
+    consent = replace(KEEP, then="cancel", review=Review(10, "", office.now_ms))
+    space = office.state.spaces.by_id["hq"]
+    office.ok(
+        ReviseSpace(
+            "hq",
+            space.revision,
+            "HQ",
+            space.timezone,
+            60,
+            SpaceRules("hq"),
+            ((0, MAX_CELL),),
+            MAX_CELL,
+            consent,
+        ),
+        "root",
+    )
+    return office
+
+
+def test_a_change_that_began_under_version_3_has_no_gap_after_the_upgrade():
+    with limited(TINY_BUDGET):
+        office = closed_office(3)
+        office.state = restore(office.state.freeze().chunks())
+        office.state.version = VERSION
+        move = MoveBooking(office.state.bookings.by_id["A1-5"].revision, office.want("A1-5", "A1", 5, 6, 3))
+        assert not office.do(move, session="s-ann").ok
+        drain(office)
+    assert {booking.status for booking in office.state.bookings.by_id.values()} == {"cancelled"}
+
+
+def test_a_change_whose_timer_an_operator_skipped_holds_up_nothing():
+    with limited(TINY_BUDGET):
+        office = closed_office()
+        office.state.steps.skip = {(office.state.index + 1, 0)}
+        office.batch()
+        assert office.state.timers.suspended
+        assert office.set_rules(SpaceRules("hq")).ok
+
+
+@cache
+def holds(kind, wanted):
+    """Whether a value of this type may contain a record of the wanted one."""
+    is_record = isinstance(kind, type) and issubclass(kind, Struct)
+    parts = get_type_hints(kind).values() if is_record else get_args(kind)
+    return kind is wanted or any(holds(part, wanted) for part in parts)
+
+
+def test_every_command_that_can_take_a_seat_lets_earlier_waiters_go_first():
+    assert {command for command, rule in RULES.items() if rule.places} == {
+        command for command in RULES if holds(command, BookSeat)
+    }
+    assert all(rule.takes_dates for command, rule in RULES.items() if holds(command, NewAssignment))
+
+
+@pytest.mark.parametrize("way", ["reclaim", "assign", "meeting"])
+def test_a_seat_that_is_owed_to_a_deferred_waiter_is_not_taken(way, monkeypatch):
+    office, date = Office(2), TODAY + EPOCH_DAY + 1
+    office.ok(
+        PutSeat(office.state.spaces.by_id["hq"].revision, False, replace(ROOM_DETAILS, seat_id="A1"), KEEP),
+        "root",
+    )
+    revision = office.state.spaces.by_id["hq"].revision
+    desk = NewAssignment("desk", "hq", "A0", "ann", date, NO_END, EVERY_WEEKDAY)
+    seat = "A1" if way == "meeting" else "A0"
+    office.ok(
+        *(
+            (AssignSeat(desk, revision, UTC, KEEP), "root")
+            if way == "reclaim"
+            else (office.want("old", seat, 1), "ann")
+        )
+    )
+    office.ok(JoinWaitlist("w", office.want("got", seat, 1)), "bob")
+    take = {
+        "reclaim": ReclaimDays("hq", "desk", date, date),
+        "assign": AssignSeat(desk, revision, UTC, KEEP),
+        "meeting": BookRoom(BookFor("ann", "", "", office.want("new", seat, 1)), Invitations(())),
+    }[way]
+    with (
+        monkeypatch.context() as patch,
+        limited(NO_BUDGET),
+    ):
+        patch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)
+        office.ok(ReleaseDays("hq", "desk", date, date) if way == "reclaim" else CancelBooking("old"), "ann")
+        assert office.status("w") == "waiting"
+        assert not office.do(take, session="s-root").ok
+    drain(office)
+    assert office.status("w") == "promoted"
+
+
+@pytest.mark.parametrize("seed", seeds(4))
+def test_passes_expire_on_time_however_late_their_timers_fire(seed, monkeypatch):
+    def run():
+        rng, office, results = Random(seed), Office(3), []
+        assert office.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
+        for step in range(60):
+            user, name = rng.choice(("ann", "bob")), f"b{rng.randrange(step // 2 + 1)}"
+            office.now_ms += rng.choice((0, 1, CELL_MS))
+            lot = Lot(rng.randint(1, 2), 740_000 + step, office.now_ms + rng.randint(1, 2) * CELL_MS)
+            key = AccountKey(user, "", "day")
+            command, sender = rng.choice(
+                (
+                    (AdjustPasses((Adjustment("grant", key, lot),)), "root"),
+                    (AdjustPasses((Adjustment("correct", key, Lot(-1), "typo"),)), "root"),
+                    *[(office.want(name, f"A{step % 3}", 1 + step), user)] * 2,
+                    (CancelBooking(name), user),
+                )
+            )
+            results.append(office.do(command, session=f"s-{sender}").code)
+            assert violations(office.state) == []
+        return office, results
+
+    prompt, expected = run()
+    with monkeypatch.context() as patch:
+        patch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)
+        late, results = run()
+    drain(late)
+    drain(prompt)
+    assert results == expected
+    assert {"ok", "no-pass"} <= set(results)
+    for key, account in prompt.state.passes.accounts.items():  # the order of the ledger's lines may differ
+        assert replace(late.state.passes.accounts[key], number=account.number) == account
+
+
+def test_the_model_agrees_while_commands_get_busy():
+    codes = Counter()
+
+    def newest():
+        state = State()
+        state.version = VERSION
+        return state
+
+    @settings(max_examples=30, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+    @given(logs())
+    def agrees(batches):
+        assert judges.departures(batches, newest) == []
+        state = newest()
+        for index, batch in enumerate(batches, 1):
+            codes.update(outcome.code for *_, outcome in state.apply(index, encoded(batch)).results)
+
+    with limited(NO_BUDGET):
+        agrees()
+    assert codes["busy"]
