@@ -5,7 +5,7 @@ A rule declares nothing for this. What a command touches is read from its fields
 - `booking_id` and `series_id` name bookings. The command also waits for their overdue release or lapse.
 - A place (`BookSeat`) names the bookings that may be in its way.
 - A command of the `booking` area also names the bookings of its sender and of every `user_id`, which count against their limits.
-  Only a bulk command looks at more than FEW_BOOKINGS of them.
+  Only a bulk command can change those without naming them, so another does not wait for them, and skips more than FEW_BOOKINGS.
 - A bulk command with another `space_id` may touch any booking there, so it waits until the space's pending change is finished.
 
 `spaces/spaces/pending.py` has the work itself. The waitlist catches up afterwards (`booking/waitlist/rechecks.py`).
@@ -13,7 +13,8 @@ A rule declares nothing for this. What a command touches is read from its fields
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import chain
 
 from msgspec import Struct
 
@@ -24,11 +25,11 @@ from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.registry import Rule
 from deskraft.statemachine.spaces.spaces import pending
-from deskraft.statemachine.spaces.spaces.model import seat_name
+from deskraft.statemachine.spaces.spaces.model import ChangeConsent, seat_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import BOOKING_DUE, REQUEST_DUE
 
-FEW_BOOKINGS = 200
+FEW_BOOKINGS = 50
 RECORD_WORK = 4  # of reading the fields of one record of a command
 
 
@@ -37,27 +38,26 @@ def before_command(tables: Tables, context: ApplyContext, envelope: Envelope, ru
     first = tables.timers.first()
     if first is None or first[0] > context.now_ms or tables.version < pending.CATCH_UP_VERSION:
         return True  # all deferred work is timers that are due
-    changing = {change.space_id for change in tables.pending_changes.running()}
     records = list(_records(envelope.command))
     context.work += RECORD_WORK * len(records)
-    if rule.bulk or rule.takes_dates:
-        spaces = _values([record for record in records if not isinstance(record, BookSeat)], "space_id")
-        if not changing.isdisjoint(spaces):
-            return False
-        if rule.takes_dates and any(tables.waitlist.rechecks.get(space_id) for space_id in spaces):
-            return False
+    if _waits_for_space(tables, rule, records):
+        return False
     if any(_is_overdue(tables, context, booking_id) for booking_id in _named(tables, records)):
         return False
+    if not tables.pending_changes.by_revision:
+        return True
     context.verdicts.clear()
-    is_first = True
-    for booking_id in _touched(tables, context, envelope, rule, records) if changing else ():
-        context.work += 1
-        booking = tables.bookings.by_id.get(booking_id)
-        if booking is not None and booking.space_id in changing and booking.status in LIVE:
-            if context.exhausted and not is_first:
+    if not _cancel_due(
+        tables, context, chain(_named(tables, records), _in_the_way(tables, context, records))
+    ):
+        return False
+    if rule.places or "booking" in type(envelope.command).__module__.split("."):
+        for user_id in (envelope.scope, *_values(records, "user_id")):
+            own = tables.bookings.by_user.get(user_id, ())
+            if rule.bulk and not _cancel_due(tables, context, own):
                 return False
-            is_first = False
-            pending.cancel_if_due(tables, context, booking)
+            if not rule.bulk and len(own) <= FEW_BOOKINGS and not context.exhausted:
+                _cancel_due(tables, context, own)
     return True
 
 
@@ -86,25 +86,53 @@ def _named(tables: Tables, records: list[Struct]) -> Iterator[str]:
             yield from series.booking_ids
 
 
-def _touched(
-    tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule, records: list[Struct]
-) -> Iterator[str]:
-    """The ids of the bookings that a command may read or change. Some may be unknown, or come twice."""
-    bookings = tables.bookings
-    yield from _named(tables, records)
+def _in_the_way(tables: Tables, context: ApplyContext, records: list[Struct]) -> Iterator[str]:
+    """The ids of the bookings that may overlap a place that the command wants."""
     for want in records:
-        if isinstance(want, BookSeat) and 0 < end_of(want) - want.start_cell <= MAX_BOOKING_CELLS:
-            by_day = bookings.live_by_seat.get(seat_name(want.space_id, want.seat_id), {})
+        if (
+            isinstance(want, BookSeat)
+            and 0 < (end_cell := end_of(want)) - want.start_cell <= MAX_BOOKING_CELLS
+        ):
+            by_day = tables.bookings.live_by_seat.get(seat_name(want.space_id, want.seat_id), {})
             days = range(
-                (want.start_cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, end_of(want) // CELLS_PER_DAY + 1
+                (want.start_cell - MAX_BOOKING_CELLS) // CELLS_PER_DAY, end_cell // CELLS_PER_DAY + 1
             )
-            context.work += len(days) // 4
-            yield from [booking_id for day in days for booking_id in by_day.get(day, ())]
-    if rule.places or "booking" in type(envelope.command).__module__.split("."):
-        for user_id in (envelope.scope, *_values(records, "user_id")):
-            own = bookings.by_user.get(user_id, ())
-            if rule.bulk or len(own) <= FEW_BOOKINGS:
-                yield from tuple(own)
+            nearby = [tables.bookings.by_id[booking_id] for day in days for booking_id in by_day.get(day, ())]
+            context.work += (len(days) + len(nearby)) // 4
+            yield from (
+                other.id
+                for other in nearby
+                if other.start_cell < end_cell and want.start_cell < other.end_cell
+            )
+
+
+def _waits_for_space(tables: Tables, rule: Rule, records: list[Struct]) -> bool:
+    """Whether the command may touch any booking or seat of a space that has deferred work."""
+    if not (rule.bulk or rule.takes_dates):
+        return False
+    spaces = set(_values([record for record in records if not isinstance(record, BookSeat)], "space_id"))
+    changes = [change for change in tables.pending_changes.running() if change.space_id in spaces]
+    if rule.takes_dates:
+        return bool(changes) or any(tables.waitlist.rechecks.get(space_id) for space_id in spaces)
+    if any(isinstance(record, ChangeConsent) for record in records):
+        # A further change catches up as it settles its bookings. But a room's capacity must stay as it is while meetings are judged by it.
+        return any(change.shrunk for change in changes)
+    return bool(changes)
+
+
+def _cancel_due(tables: Tables, context: ApplyContext, booking_ids: Iterable[str]) -> bool:
+    """Cancel those of the bookings that a pending change cancels. False when the budget ran out first; it always allows one."""
+    changing = {change.space_id for change in tables.pending_changes.running() if change.then == "cancel"}
+    is_first = True
+    for booking_id in booking_ids if changing else ():
+        context.work += 1
+        booking = tables.bookings.by_id.get(booking_id)
+        if booking is not None and booking.space_id in changing and booking.status in LIVE:
+            if context.exhausted and not is_first:
+                return False
+            is_first = False
+            pending.cancel_if_due(tables, context, booking)
+    return True
 
 
 def _records(value: object) -> Iterator[Struct]:

@@ -55,6 +55,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from deskraft.statemachine.state import State, restore
+from deskraft.statemachine.store.timers import CHANGE_DUE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model import judges
 from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
@@ -120,7 +121,16 @@ class Story(Office):
             self.seen["busy"] += 1
         raise AssertionError(f"{command} never starts")
 
-    def change(self):
+    def wait(self, duration_ms):
+        """Let time pass, but only after overdue deadlines have fired: a minute later they would count as an outage and start again."""
+        timers = self.state.timers.due_ms
+        while duration_ms and any(
+            due_ms <= self.now_ms and not name.startswith(CHANGE_DUE) for name, due_ms in timers.items()
+        ):
+            self.batch()
+        self.now_ms += duration_ms
+
+    def change(self, *, is_first):
         rng = self.rng
         first = OPEN_CELL + rng.randrange(2) * CELLS_PER_DAY + rng.choice((0, 7)) * HOUR
         last = first + rng.randint(2, DAYS) * CELLS_PER_DAY
@@ -138,13 +148,11 @@ class Story(Office):
                 ChangeSeats("hq", self.revision, (), seats, (), consent),
             )
         )
-        if self.defers:
-            consent = replace(consent, review=Review(0, "", self.now_ms))
-        elif (outcome := self.send(change, "root")).ok:
-            return
-        else:
-            consent = replace(consent, token=outcome.result.token)
-        assert self.send(replace(change, consent=consent), "root").ok
+        if (rng.random() < 0.6 or is_first) and self.defers:
+            change = replace(change, consent=replace(consent, review=Review(0, "", self.now_ms)))
+        while (outcome := self.send(change, "root")).code == "affected-changed":
+            change = replace(change, consent=replace(consent, token=outcome.result.token))
+        assert outcome.ok
 
     def act(self):
         rng = self.rng
@@ -177,12 +185,15 @@ class Story(Office):
         """Today's bookings last from 11:00 to 15:00, and no-shows are released at 11:15."""
         self.now_ms += 3 * HOUR_MS - 60_000
         drain(self)
-        for _ in range(2):
-            self.change()
-            for _ in range(8):
-                self.now_ms += self.rng.choice((0, 0, 30_000))
+        for number in range(2):
+            self.wait(
+                1
+            )  # a change does not wait for overdue deadlines: it would cancel a request that is about to lapse
+            self.change(is_first=number == 0)
+            for _ in range(self.rng.choice((0, 4, 10))):
+                self.wait(self.rng.choice((0, 0, 30_000)))
                 self.act()
-            self.now_ms += 12 * 60_000 * self.rng.randrange(2)
+            self.wait(12 * 60_000 * self.rng.randrange(2))
             self.act()
         drain(self)
         assert not self.state.pending_changes.by_revision

@@ -53,8 +53,7 @@ def relocate(
 
     With `due_ms` the place waits for approval until then, and what was approved stays held meanwhile. `want` is the request of a move.
     """
-    if tables.pending_changes.by_revision:
-        pending_changes.notify_if_due(tables, context, before)
+    pending_changes.notify_if_due(tables, context, before)
     status: BookingStatus = "requested" if due_ms else "confirmed"
     booking = Booking(
         before.id, place.space_id, place.seat_id, before.user_id, place.start_cell, place.end_cell, status, before.created_at_ms, 0,

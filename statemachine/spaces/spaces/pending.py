@@ -93,6 +93,12 @@ def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
                 fate = _fate(
                     tables, context, change, booking, is_closing=is_closing, is_shrunk=seat_id in shrunk
                 )
+                if (
+                    fate
+                    and len(tables.pending_changes.by_revision) > 1
+                    and cancel_if_due(tables, context, booking)
+                ):
+                    continue  # by the oldest change that cancels it
                 if fate == "cancel":
                     _cancel(tables, context, change, booking)
                 elif fate == "keep":
@@ -100,26 +106,28 @@ def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
     tables.pending_changes.drop(revision)
 
 
-def cancel_if_due(tables: Tables, context: ApplyContext, booking: Booking) -> None:
-    """Cancel a booking now if a pending change would cancel it later."""
+def cancel_if_due(tables: Tables, context: ApplyContext, booking: Booking) -> bool:
+    """Cancel a booking now if a pending change would cancel it later. Returns whether it did."""
     for change, fate in _fates(tables, context, booking):
         if fate == "cancel":
             context.work += BOOKING_WORK
             _cancel(tables, context, change, booking)
-            return
+            return True
+    return False
 
 
 def notify_if_due(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """Give a booking that is about to move the notices that pending changes owe it. Their walks skip it afterwards."""
-    if tables.version >= CATCH_UP_VERSION:
-        for change, _ in _fates(tables, context, booking):
-            context.record(BookingAffected(booking, change.reason, context.now_ms))
+    for change, _ in _fates(tables, context, booking):
+        context.record(BookingAffected(booking, change.reason, context.now_ms))
 
 
 def _fates(
     tables: Tables, context: ApplyContext, booking: Booking
 ) -> Iterator[tuple[PendingChange, OnAffected]]:
     """What the changes whose walks have not reached a booking will do to it, oldest first."""
+    if tables.version < CATCH_UP_VERSION or not tables.pending_changes.by_revision:
+        return
     seat_id, day = booking.seat_id, booking.start_cell // CELLS_PER_DAY
     context.work += len(tables.pending_changes.by_revision) // SORTED_PER_WORK
     for change in tables.pending_changes.running():

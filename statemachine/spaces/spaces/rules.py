@@ -423,6 +423,8 @@ def settle(
 ) -> None:
     """Cancel or keep the bookings, and emit an event for each."""
     for booking in touched:
+        if pending.cancel_if_due(tables, context, booking):
+            continue
         if consent.then == "keep":
             context.record(BookingAffected(booking, consent.reason, context.now_ms))
         else:
