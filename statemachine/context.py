@@ -53,9 +53,7 @@ class ApplyContext:
         self.events: list[tuple[int, Event]] = []
         self.work = 0
         self._work_limit = maxsize
-        self.expiring = (
-            False  # version 3: expired sessions or tokens are still in the tables, so no rule may run
-        )
+        self.expiring = False  # version 3: no rule may run, as expired sessions or tokens are left
         self.may_start = True  # whether the budget admits the current command
         # By user and waitlist entry. Cleared before each command; a rule that changes a user's bookings or limits removes theirs.
         self.verdicts: dict[str, dict[str, Verdict]] = {}
