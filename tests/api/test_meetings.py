@@ -6,6 +6,7 @@ import msgspec
 import pytest
 from icalendar import Calendar
 
+from deskraft.api.delivery.calendars import icalendar
 from deskraft.api.spaces.spaces import admin
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.transports import Delivery
@@ -178,6 +179,15 @@ async def test_a_room_is_busy_in_feeds_and_a_desk_is_free(office):
     for token, expected in ((office.alice, ["OPAQUE"]), (office.bob, ["OPAQUE", "TRANSPARENT"])):
         feed = await (await office.node.get(await opened(office.node, token))).text()
         assert sorted(re.findall(r"TRANSP:(\w+)", feed)) == expected and "Budget" in feed
+
+
+async def test_invitations_do_not_push_own_bookings_out_of_a_feed(office, monkeypatch):
+    monkeypatch.setattr(icalendar, "MAX_EVENTS", 2)
+    await office.book("A2", token=office.bob)
+    await meeting(office)
+    await meeting(office, "B1")
+    feed = await (await office.node.get(await opened(office.node, office.bob))).text()
+    assert sorted(re.findall(r"TRANSP:(\w+)", feed)) == ["OPAQUE", "TRANSPARENT"]
 
 
 async def test_invitations_follow_the_booking(office, mails):

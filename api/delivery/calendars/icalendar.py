@@ -13,6 +13,7 @@ MAX_EVENTS of their days, from yesterday to DAYS_AHEAD days ahead.
 from __future__ import annotations
 
 import hashlib
+from collections import Counter
 
 from msgspec.structs import replace
 
@@ -36,7 +37,7 @@ from deskraft.statemachine.state import State
 PAST_DAYS = 90
 CANCELLED_DAYS = 30
 DAYS_AHEAD = 92
-MAX_EVENTS = 1_000  # beyond it: the newest are in the feed
+MAX_EVENTS = 1_000  # beyond it: the newest of each organiser are in the feed
 MAX_SCANNED = 5_000  # beyond it: of the newest bookings, those that belong are in the feed
 EVENTS_A_TURN = 100
 REFRESH = "PT1H"
@@ -153,8 +154,18 @@ async def _shown(replica: Replica, user_id: str, now_ms: int) -> list[Booking]:
     shown, _ = await bookings_of_user(replica, user_id).page(MAX_EVENTS, wanted, None, fits, MAX_SCANNED)
     meetings = list(filter(fits, attended_by(replica.state, user_id)))
     if meetings:
-        shown = sorted(shown + meetings, key=lambda each: -each.created_at_ms)[:MAX_EVENTS]
+        shown = _fair_selection(sorted(shown + meetings, key=lambda each: -each.created_at_ms))
     return shown[::-1]
+
+
+def _fair_selection(newest_first: list[Booking]) -> list[Booking]:
+    """MAX_EVENTS of them. The organiser with the most loses their oldest, so invitations cannot push out the user's own bookings."""
+    counts: Counter[str] = Counter()
+    ranks = []
+    for position, booking in enumerate(newest_first):
+        counts[booking.user_id] += 1
+        ranks.append((counts[booking.user_id], position))
+    return [newest_first[position] for position in sorted(rank[1] for rank in sorted(ranks)[:MAX_EVENTS])]
 
 
 def _changed_ms(state: State, booking: Booking) -> int:

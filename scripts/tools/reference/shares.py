@@ -103,6 +103,12 @@ SHARES = (
         _OWN_TESTS + "test_a_user_has_a_share_of_the_tokens_until_blocked",
     ),
     Share(
+        "icalendar.MAX_EVENTS",
+        "In a member's calendar feed, the organiser with the most loses their oldest",
+        "Kept",
+        "api/test_meetings.py::test_invitations_do_not_push_own_bookings_out_of_a_feed",
+    ),
+    Share(
         "hub.MAX_STREAMS",
         "`MAX_STREAMS_PER_USER`; half for all anonymous readers",
         "Closed",
@@ -141,6 +147,7 @@ NO_SHARE = {
     "MAX_CODES_PER_ADDRESS": "The mailbox gets no more codes or guest invitations that day",
     "MAX_CODES_PER_NETWORK": "Others at that client address get no codes or reset links that day. Requests without a log-in can use all of it",
     "MAX_DECLINED": "The oldest opt-outs end early. One account needs about 100 days of emails to its own mailboxes for that",
+    "approval.MAX_REQUESTS_SHOWN": "Staff see later requests only after they have answered these",
     "MAX_USERS": "With open registration and no daily limit per network, nobody else can register",
     "MAX_USED_FLOWS": "A replay of another user's single sign-on is refused only by the provider",
     "MAX_FAILURE_ROWS login_throttle.MAX_KEPT_KEYS": "Clients at many addresses can push out the counts of failed log-ins",
@@ -185,7 +192,7 @@ NOT_SHARED = {
         password_strength.MAX_KNOWN_WORDS password_strength.MAX_STAND_INS history.MAX_SEARCHES short_routes.MAX_SEATS_SEARCHED
         people_search.MAX_MATCHES routes.MAX_RECENT_BOOKINGS search.MAX_OFFERED recurrence.MAX_INTERVAL recurrence.MAX_PASSED_OVER
         routes.MAX_DAYS_GIVEN_UP suggestions.MAX_SUGGESTED client_address.MAX_HOPS endpoint.MAX_LIMIT endpoint.MAX_BODY_BYTES
-        fingerprints.MAX_SPELLINGS fingerprints.MAX_SPELLED_BYTES local_time.MAX_SLOTS icalendar.MAX_EVENTS routes.MAX_FILTER_WORDS
+        fingerprints.MAX_SPELLINGS fingerprints.MAX_SPELLED_BYTES local_time.MAX_SLOTS routes.MAX_FILTER_WORDS
         join.MAX_ANSWER_BYTES process.MAX_LINE_BYTES schemas.MAX_SEATS_BODY_BYTES schemas.MAX_POLICY static_site.MAX_PRELOADED_PICTURE_BYTES
     """,
     "a cache: what is pushed out is made again": """
@@ -199,8 +206,8 @@ NOT_SHARED = {
 
 # Names that say it themselves: a duration, the length of a text, a step of work, a part of a response, a cache, or one account's share.
 SELF_EXPLAINING = re.compile(
-    r"_(MS|SECONDS|MINUTES|HOURS|DAYS|MONTHS|CHARS|CHARACTERS|DIGITS|OCTETS|PIXELS|PER_ENTRY|STEP|WORK|AT_ONCE|SHOWN|LISTED|TRIED"
-    r"|PER_USER|PER_ACCOUNT|SHARE)$|\bMAX_(REMEMBERED_|CACHED_|SCANNED|EXAMINED|EXPORTED)"
+    r"_(MS|SECONDS|MINUTES|HOURS|DAYS|MONTHS|CHARS|CHARACTERS|DIGITS|OCTETS|PIXELS|PER_ENTRY|STEP|WORK|AT_ONCE|LISTED|TRIED"
+    r"|ERRORS_SHOWN|PER_USER|PER_ACCOUNT|SHARE)$|\bMAX_(REMEMBERED_|CACHED_|SCANNED|EXAMINED|EXPORTED)"
 )
 # Modules that only operators, administrators and other nodes reach.
 NOT_FOR_MEMBERS = re.compile(
