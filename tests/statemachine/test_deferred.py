@@ -218,6 +218,38 @@ def test_a_deferred_change_ends_as_an_immediate_one_whatever_happens_meanwhile(s
     assert story.seen["pending"]
 
 
+def before_the_deadlines():
+    """One second before the request for today lapses. No-shows are released 15 minutes later."""
+    story = Story(0, defers=True)
+    story.now_ms += 3 * HOUR_MS - 1_000
+    return story
+
+
+@pytest.mark.parametrize("wait_ms", [1_000, 901_000], ids=["lapse", "release"])
+def test_no_timer_gets_to_a_booking_before_the_change_that_cancels_it(wait_ms):
+    story = before_the_deadlines()
+    consent = replace(KEEP, then="cancel", review=Review(0, "", story.now_ms))
+    closure = ReviseSpace(
+        "hq", story.revision, "HQ", "Europe/Moscow", 60, RULES_OF_HQ, ((0, MAX_CELL),), MAX_CELL, consent
+    )
+    with limited(TINY_BUDGET):
+        story.ok(closure, "root")
+        story.now_ms += wait_ms
+        drain(story)
+    assert {booking.status for booking in story.state.bookings.by_id.values()} == {"cancelled"}
+
+
+@pytest.mark.parametrize(
+    ("command", "wait_ms"),
+    [(AnswerRequest("A2-0", True), 1_000), (AnswerSeries("A2", True, ""), 1_000), (CheckIn("A0-0"), 901_000)],
+)
+def test_no_command_gets_to_a_booking_before_its_overdue_deadline(command, wait_ms, monkeypatch):
+    story = before_the_deadlines()
+    story.now_ms += wait_ms
+    monkeypatch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)
+    assert story.do(command, session="s-root").code == "busy"
+
+
 def closed_office(version=VERSION):
     """The last of many bookings, `A1-5`, is about to be cancelled. Call it under TINY_BUDGET."""
     office = Office(2, version)
