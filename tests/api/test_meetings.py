@@ -184,6 +184,7 @@ async def test_a_room_is_busy_in_feeds_and_a_desk_is_free(office):
 async def test_invitations_do_not_push_own_bookings_out_of_a_feed(office, monkeypatch):
     monkeypatch.setattr(icalendar, "MAX_EVENTS", 2)
     await office.book("A2", token=office.bob)
+    office.node.replica.advance(1)
     await meeting(office)
     await meeting(office, "B1")
     feed = await (await office.node.get(await opened(office.node, office.bob))).text()
