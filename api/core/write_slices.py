@@ -10,18 +10,18 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable
-from time import perf_counter
+from time import thread_time
 
 from deskraft.node.raft.proposals import MIN_RETRY_SECONDS
 from deskraft.node.replica import OverloadedError
 
-SLICE_SECONDS = 0.005
+SLICE_SECONDS = 0.01  # of CPU time
 
 
 class WriteSlices:
     """See the module. It holds only the accounts of the current iteration, and those that wait."""
 
-    def __init__(self, clock: Callable[[], float] = perf_counter) -> None:
+    def __init__(self, clock: Callable[[], float] = thread_time) -> None:
         self._clock = clock
         self._ends_at: dict[str, float] = {}
         self._started: dict[str, int] = {}

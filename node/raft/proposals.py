@@ -39,7 +39,7 @@ MAX_BATCH_COMMANDS = 2_048  # beyond it: the rest waits for the next entry
 MAX_BATCH_BYTES = 1 << 20  # beyond it: the rest waits for the next entry
 REFUSED_RETRY_SECONDS = 0.02  # after a refusal, unless a new leader is heard of first
 # With less time left, a command that was refused for load is not sent again: it could expire on the leader, with an unknown outcome.
-MIN_RETRY_SECONDS = MAX_QUEUED_SECONDS + 0.25
+MIN_RETRY_SECONDS = MAX_QUEUED_SECONDS + 0.45
 MAX_BUSY_OUTCOMES = 2  # of one request; then: overloaded
 MAX_BUSY_IDS = 8_192  # that the leader remembers; beyond it: the oldest is dropped
 BACKLOG_WAIT_SECONDS = 1.0  # at most, for the deferred work that made a command `busy`

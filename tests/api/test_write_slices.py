@@ -33,7 +33,7 @@ async def burst(requests):
 async def test_costly_handlers_start_a_few_at_a_time_and_others_do_not_wait():
     *costly, other = await burst([("eve", 0.003)] * 200 + [("ann", 0.003)])
     assert None not in costly
-    assert max(Counter(costly).values()) == 2
+    assert max(Counter(costly).values()) == 4
     assert other == costly[0]
 
 
@@ -43,4 +43,4 @@ async def test_cheap_handlers_start_together():
 
 async def test_a_request_that_waited_too_long_is_refused():
     iterations = await burst([("eve", 0.1)] * 200)
-    assert 200 - iterations.count(None) == 14
+    assert 200 - iterations.count(None) == 12
