@@ -255,6 +255,28 @@ class Member:
         origin: Origin | None = None,
     ) -> Outcome:
         """See `Replica.execute`."""
+        give_up_at = time.monotonic() + timeout_seconds
+        while True:
+            outcome = await self._submit(
+                command, scope, key, fingerprint, session_id, timeout_seconds, origin
+            )
+            timeout_seconds = give_up_at - time.monotonic()
+            if outcome.code != "deadline-passed" or timeout_seconds <= 0:
+                return outcome
+            # This node's clock was behind, as after a suspended virtual machine. Applying the refusal has corrected it, and no copy
+            # of the refused envelope can take effect any more.
+
+    async def _submit(
+        self,
+        command: Command,
+        scope: str,
+        key: str | None,
+        fingerprint: bytes,
+        session_id: str,
+        timeout_seconds: float,
+        origin: Origin | None,
+    ) -> Outcome:
+        """Send the command to the log under a new request id and deadline, and wait for its outcome."""
         self._refuse_what_cannot_be()
         pipeline = self._driver.pipeline
         if pipeline.congested:

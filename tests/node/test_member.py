@@ -664,3 +664,26 @@ async def test_a_snapshot_that_cannot_be_written_stops_the_member(
     await trio.start("n2")
     await trio.equal()
     assert len(trio.users("n2")) == 16
+
+
+async def test_a_node_whose_clock_is_behind_sends_a_command_again_in_time(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A suspended virtual machine wakes with all its clocks behind, so its first deadline is already over by log time."""
+    await trio.start()
+    await trio.born()
+    await trio.final_digest()
+    follower = next(member for member in trio.members.values() if member is not trio.leader())
+    core = follower._driver.core
+    stale_ms, submit, outcomes = core.now_ms() - 60_000, follower._submit, []
+
+    async def submit_with_a_stale_clock(*arguments: Any) -> Outcome:
+        with monkeypatch.context() as patch:
+            if not outcomes:
+                patch.setattr(core, "now_ms", lambda: stale_ms)
+            outcomes.append(await submit(*arguments))
+        return outcomes[-1]
+
+    monkeypatch.setattr(follower, "_submit", submit_with_a_stale_clock)
+    assert (await trio.execute(follower.node_id, register("ann"))).ok
+    assert [outcome.code for outcome in outcomes] == ["deadline-passed", "ok"]
