@@ -31,6 +31,7 @@ from deskraft.statemachine.booking.policies import (
     policy_for,
     range_of,
 )
+from deskraft.statemachine.budget import METERED_VERSION
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, NO_POLICY, Limit, Policy
@@ -231,7 +232,8 @@ def _too_many_live(change: Change) -> Breach | None:
         return None
     # The index forgets what is over, so it is asked by log time; a read's clock may be ahead of that.
     ahead = [bookings.by_id[each] for each in bookings.upcoming_of(change.user_id, change.tables.now_ms)]
-    change.context.work += len(ahead) // 2
+    if change.tables.version < METERED_VERSION:  # later, the store charges
+        change.context.work += len(ahead) // 2
     now_cell = change.context.now_ms // CELL_MS
     alike = change.alike(ahead)
     ends = sorted([each.end_cell for each in alike if each.space_id == space_id and each.end_cell > now_cell])

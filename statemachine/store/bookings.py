@@ -224,7 +224,7 @@ class BookingStore:
     def upcoming_of(self, user_id: str, now_ms: int) -> LiveOfDay:
         """The ids of a user's live bookings that have not ended, oldest first."""
         ids = self._prune(user_id, now_ms)
-        self._meter.charge(len(ids))  # without the pruned ones, which differ between members
+        self._meter.walk(len(ids))  # without the pruned ones, which differ between members
         return ids
 
     def _prune(self, user_id: str, now_ms: int) -> LiveOfDay:
