@@ -4,14 +4,15 @@ Connections and the journal share file descriptors, so unlimited connections cou
 limit gets a short 503 and is closed. One address may hold half of the connections (or what `limits` sets),
 unless it is local or a trusted proxy.
 
-A client that does not read costs memory. Its next request waits while the write buffer is full
-(`Dispatcher.handle`). It is disconnected after UNREAD_SECONDS without progress. When all buffers together
-exceed MAX_UNSENT_BYTES, the largest are dropped first. The kernel queues at most MAX_QUEUED_BYTES per
-connection; by default it would take up to 4 MiB from memory that peer links also need.
+A client that does not read costs memory. aiohttp holds back its next request while the write buffer is full.
+It is disconnected after UNREAD_SECONDS without progress. When all buffers together exceed MAX_UNSENT_BYTES,
+the largest are dropped first. The kernel queues at most MAX_QUEUED_BYTES per connection; by default it would
+take up to 4 MiB from memory that peer links also need.
+
+A client that sends slowly has `keepalive_timeout` for its headers, and the request's deadline for its body.
 
 On malformed HTTP, aiohttp replies with plain text and its version, and logs a traceback. Here the reply is a
-problem document, logged at debug level. aiohttp has no hook for this, so its server's class is replaced by a
-subclass that needs no constructor.
+problem document (through `aiohttp_internals`), logged at debug level.
 """
 
 from __future__ import annotations
@@ -24,11 +25,11 @@ from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
 from aiohttp import web
-from aiohttp.typedefs import Handler
+from aiohttp.http_exceptions import HttpProcessingError
 
+from deskraft.api.core.aiohttp_internals import advance_pipeline, discard_pipeline, handler_factory
 from deskraft.api.core.client_address import is_loopback
 from deskraft.api.core.problems import MEDIA_TYPE, Refusal
-from deskraft.api.core.request_loop import RequestLoop
 from deskraft.api.core.responses import INDEX_HEADER, problem_answer
 from deskraft.node.replica import Replica
 from deskraft.node.runtime.garbage_collector import drop_frames
@@ -45,168 +46,177 @@ TCP_NOTSENT_LOWAT = 25  # of linux/tcp.h; `socket` lacks it where Python was bui
 SWEEP_SECONDS = 1.0
 TLS_SECONDS = 10.0  # for the first byte of a connection, and for its handshake
 MAX_BEGINNING = 1_000  # connections that have not come so far
-MAX_CACHED_PATHS = 1_024  # beyond it: the cache of routes is emptied
-MAX_CACHED_PATH_CHARACTERS = 200
 
 log = logging.getLogger("deskraft.api")
 
 
-class _Protocol(RequestLoop):
-    """One connection."""
+class _Connection(asyncio.Protocol):
+    """Applies the limits to one connection, and passes its events on to aiohttp's protocol."""
 
-    __slots__ = ("_address", "_replica", "_server", "_taken_at", "_unsent_bytes")
+    __slots__ = ("_handler", "_progress_at", "_server", "_transport", "_unsent_bytes", "address", "used")
 
-    def __init__(self, server: _Server, replica: Replica, **options: Any) -> None:
-        super().__init__(server, **options)
-        self._replica = replica
+    def __init__(self, server: _Server) -> None:
         self._server = server
-        self._address = ""
-        self._taken_at = 0.0  # when the client last took something of what waits for it
+        self._handler: web.RequestHandler | None = None  # None if refused or lost
+        self._transport: asyncio.Transport | None = None
+        self._progress_at = 0.0  # when the client last read from the write buffer
         self._unsent_bytes = 0
+        self.address = ""
+        self.used = False  # whether the client has sent anything
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Begin to serve, unless there are too many connections already."""
-        server = self._server
-        address = _peer_of(transport)
-        if len(server._connections) < server.max_connections and server.admits(address):
-            self._address = address
-            server.by_address[address] += 1
-            connection = transport.get_extra_info("socket")
-            connection.setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, MAX_QUEUED_BYTES)
-            super().connection_made(transport)
+        """Start serving, unless there are too many connections already."""
+        transport = cast("asyncio.Transport", transport)  # uvloop's transports do not subclass it
+        self.address = _peer_of(transport)
+        if not self._server.admit(self):
+            transport.write(_too_many(self._server.replica.applied_index))
+            transport.close()
             return
-        out = cast("asyncio.Transport", transport)  # uvloop's transports do not subclass it
-        out.write(_too_many(self._replica.applied_index))
-        out.close()
+        self._transport = transport
+        self._handler = self._server.create_handler()
+        transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, MAX_QUEUED_BYTES)
+        self._handler.connection_made(transport)
 
     def connection_lost(self, exc: BaseException | None) -> None:
-        """The connection has ended."""
-        if self._address:
-            self._server.by_address[self._address] -= 1
-            if not self._server.by_address[self._address]:
-                del self._server.by_address[self._address]
-            self._address = ""
-        # With `exc`, a waiting writer's future would raise, and form a cycle with its traceback that holds the whole response and may never
-        # be freed (`node.runtime.garbage_collector`). Without it the writer wakes, and its next write fails.
-        super().connection_lost(None)
-        # aiohttp's loop, once woken, still takes the first request.
-        self._drop_requests(keep=0 if self._waiter is None else 1)
+        """Free the connection's slot."""
+        if self._handler is not None:
+            self._server.release(self)
+            # Deferred: aiohttp's loop fails if the connection is lost between the arrival of a request and its own wake-up.
+            asyncio.get_running_loop().call_soon(_end_handler, self._handler)
+            self._handler = self._transport = None
 
-    def log_exception(self, *args: Any, **options: Any) -> None:
-        """aiohttp reads the rest of a body after the response; a malformed one is no error of the node."""
-        if isinstance(error := options.get("exc_info"), web.RequestPayloadError):
-            log.debug("event=bad-request: %r", str(error))
-            drop_frames(error)
-        else:
-            super().log_exception(*args, **options)
+    def data_received(self, data: bytes) -> None:
+        """Pass the data to aiohttp."""
+        if self._handler is not None:
+            self.used = True
+            self._handler.data_received(data)
 
-    def close(self) -> None:
-        """Accept no further request. Close an unused connection at once: aiohttp would keep it, drop its request, and delay shutdown."""
-        super().close()
-        if self._current_request is None and not self._messages and self.transport is not None:
-            self.transport.close()
+    def eof_received(self) -> None:
+        """The client has closed its side."""
+        if self._handler is not None:
+            self._handler.eof_received()
+
+    def pause_writing(self) -> None:
+        """The write buffer is full."""
+        if self._handler is not None:
+            self._handler.pause_writing()
 
     def resume_writing(self) -> None:
         """The write buffer has drained below its low-water mark."""
-        self._taken_at = self._loop.time()
-        super().resume_writing()
+        if self._handler is not None:
+            self._progress_at = asyncio.get_running_loop().time()
+            self._handler.resume_writing()
 
     def unsent_bytes(self, now: float) -> int:
         """Bytes buffered for the client. Closes the connection when the client has read none for UNREAD_SECONDS."""
-        if self.transport is None:
+        if self._transport is None:
             return 0
-        unsent_bytes = self.transport.get_write_buffer_size()
+        unsent_bytes = self._transport.get_write_buffer_size()
         if unsent_bytes < self._unsent_bytes or not self._unsent_bytes:
-            self._taken_at = now
+            self._progress_at = now
         self._unsent_bytes = unsent_bytes
-        if unsent_bytes and now - self._taken_at >= UNREAD_SECONDS:
-            self.cut()
+        if unsent_bytes and now - self._progress_at >= UNREAD_SECONDS:
+            self.abort()
             return 0
         return unsent_bytes
 
-    def cut(self) -> None:
-        """End the connection without sending what waits."""
-        if self.transport is not None:
-            self.transport.abort()
+    def abort(self) -> None:
+        """End the connection and drop its write buffer."""
+        if self._transport is not None:
+            self._transport.abort()
 
-    def handle_error(
+
+def _end_handler(handler: web.RequestHandler) -> None:
+    # With an exception, a waiting writer's future would raise, and form a cycle with its traceback that holds the whole response and may
+    # never be freed (`node.runtime.garbage_collector`). Without one the writer wakes, and its next write fails.
+    handler.connection_lost(None)
+    discard_pipeline(handler)
+
+
+class _Server(web.Server):
+    """Creates and counts the connections."""
+
+    app_handler: Callable[[web.BaseRequest], Awaitable[web.StreamResponse]]  # set by `ApiRunner.setup`
+
+    def __init__(
         self,
-        request: web.BaseRequest,
-        status: int = 500,
-        exc: BaseException | None = None,
-        message: str | None = None,
-    ) -> web.StreamResponse:
-        """The response to an unparsable request, or to a failed handler (which the dispatcher prevents)."""
+        replica: Replica,
+        max_connections: int,
+        max_per_address: int,
+        trusted: Callable[[str], bool],
+        *,
+        handler_cancellation: bool = False,
+        **options: Any,
+    ) -> None:
+        super().__init__(self._serve, handler_cancellation=handler_cancellation, **options)
+        self.replica = replica
+        self.admitted: set[_Connection] = set()
+        self.create_handler = handler_factory(self, options, self._error_response)
+        self._max_connections = max_connections
+        self._max_per_address = max_per_address
+        self._trusted = trusted  # whether an address may hold any number of connections
+        self._by_address: Counter[str] = Counter()
+
+    def __call__(self) -> _Connection:  # type: ignore[override]  # sites need only an asyncio protocol
+        """A protocol for a new connection."""
+        return _Connection(self)
+
+    def admit(self, connection: _Connection) -> bool:
+        """Count a new connection, unless it is over a limit."""
+        address = connection.address
+        if len(self.admitted) >= self._max_connections or (
+            self._by_address[address] >= self._max_per_address and not self._trusted(address)
+        ):
+            return False
+        self.admitted.add(connection)
+        self._by_address[address] += 1
+        return True
+
+    def release(self, connection: _Connection) -> None:
+        """An admitted connection has ended."""
+        self.admitted.remove(connection)
+        self._by_address[connection.address] -= 1
+        if not self._by_address[connection.address]:
+            del self._by_address[connection.address]
+
+    def sweep(self, now: float) -> None:
+        """Disconnect clients that do not read. Called every SWEEP_SECONDS."""
+        buffers = Counter(
+            {connection: size for connection in self.admitted if (size := connection.unsent_bytes(now))}
+        )
+        excess_bytes = buffers.total() - MAX_UNSENT_BYTES
+        for connection, size in buffers.most_common():
+            if excess_bytes <= 0:
+                return
+            connection.abort()
+            excess_bytes -= size
+
+    async def _serve(self, request: web.BaseRequest) -> web.StreamResponse:
+        if advance_pipeline(request):
+            await asyncio.sleep(0)  # from Python 3.12 on, aiohttp runs pipelined requests without yielding
+        return await self.app_handler(request)
+
+    def _error_response(self, status: int, error: BaseException | None) -> web.StreamResponse:
         code = "bad-request" if status < 500 else "internal"
-        log.log(logging.DEBUG if status < 500 else logging.ERROR, "event=bad-request", exc_info=exc)
-        drop_frames(exc)
-        if request.writer.output_size > 0:
-            raise ConnectionError("part of an answer has been sent already")
-        response = problem_answer(Refusal(code, headers={"Connection": "close"}), self._replica.applied_index)
+        log.log(logging.DEBUG if status < 500 else logging.ERROR, "event=bad-request", exc_info=error)
+        drop_frames(error)
+        response = problem_answer(Refusal(code, headers={"Connection": "close"}), self.replica.applied_index)
         response.force_close()
         return response
 
 
-class _Server(web.Server):
-    """Makes the connections."""
-
-    replica: Replica
-    max_connections: int
-    max_per_address: int
-    by_address: Counter[str]
-    trusted: Callable[[str], bool]
-
-    def admits(self, address: str) -> bool:
-        """Whether that address may open one more connection."""
-        return self.by_address[address] < self.max_per_address or self.trusted(address)
-
-    def sweep(self, now: float) -> None:
-        """Disconnect clients that do not read. Called every SWEEP_SECONDS."""
-        waiting = [
-            (unsent_bytes, number, handler)
-            for number, handler in enumerate(self.connections)
-            if isinstance(handler, _Protocol) and (unsent_bytes := handler.unsent_bytes(now))
-        ]
-        excess_bytes = sum(unsent_bytes for unsent_bytes, _, _ in waiting) - MAX_UNSENT_BYTES
-        for unsent_bytes, _, handler in sorted(waiting, reverse=True):
-            if excess_bytes <= 0:
-                return
-            handler.cut()
-            excess_bytes -= unsent_bytes
-
-    def __call__(self) -> web.RequestHandler:
-        """A protocol for a new connection."""
-        return _Protocol(self, self.replica, loop=self._loop, **self._kwargs)
+def _is_server_error(record: logging.LogRecord) -> bool:
+    """A filter for aiohttp's log. aiohttp reads the rest of a body after the response; a malformed one is the client's error."""
+    error = record.exc_info[1] if record.exc_info else None
+    if not isinstance(error, (web.RequestPayloadError, HttpProcessingError)):
+        return True
+    log.debug("event=bad-request: %r", str(error))
+    drop_frames(error)
+    return False
 
 
-class _RouteCache:
-    """Asks the application's router once per path. Requests for a path share its `match_info`, so handlers must not change it."""
-
-    def __init__(self, app: web.Application) -> None:
-        assert not app.middlewares, "a cached route would skip them"
-        assert all(route.method == "*" for route in app.router.routes()), "routes are cached by path alone"
-        self._app = app
-        self._routes: dict[str, tuple[web.UrlMappingMatchInfo, Handler]] = {}
-
-    def handle(self, request: web.Request) -> Awaitable[web.StreamResponse]:
-        """The response of the path's handler."""
-        route = self._routes.get(request.rel_url.raw_path)
-        if route is None or "Expect" in request.headers:
-            return self._resolve(request)
-        request._match_info, handler = route
-        return handler(request)
-
-    async def _resolve(self, request: web.Request) -> web.StreamResponse:
-        response = await self._app._handle(request)
-        if len(path := request.rel_url.raw_path) <= MAX_CACHED_PATH_CHARACTERS:
-            if len(self._routes) >= MAX_CACHED_PATHS:
-                self._routes.clear()
-            self._routes[path] = request.match_info, request.match_info.handler
-        return response
-
-
-class ApiRunner(web.AppRunner):
-    """Runs an application as `web.AppRunner` does, with our answers to broken HTTP."""
+class ApiRunner(web.ServerRunner):
+    """Runs an application as `web.AppRunner` does and with the same `options`, behind the limits of this module."""
 
     def __init__(
         self,
@@ -216,34 +226,42 @@ class ApiRunner(web.AppRunner):
         max_connections: int = MAX_CONNECTIONS,
         max_per_address: int = 0,
         trusted: Callable[[str], bool] = is_loopback,
+        handle_signals: bool = False,
+        shutdown_timeout: float = 60.0,
         **options: Any,
     ) -> None:
-        super().__init__(app, **options)
-        self._replica = replica
-        self._max_connections = max_connections
-        self._max_per_address = max_per_address or max_connections // 2
-        self._trusted = trusted  # whether an address may hold any number of connections
+        self.app = app
+        self._api_server = _Server(
+            replica, max_connections, max_per_address or max_connections // 2, trusted, **options
+        )
         self._sweeper: asyncio.Task[None] | None = None
+        super().__init__(self._api_server, handle_signals=handle_signals, shutdown_timeout=shutdown_timeout)
 
-    async def _make_server(self) -> web.Server:
-        server = await super()._make_server()
-        server.__class__ = _Server
-        assert isinstance(server, _Server)
-        server.request_handler = _RouteCache(self.app).handle  # type: ignore[assignment]  # an application makes `web.Request`s
-        server.replica = self._replica
-        server.max_connections = self._max_connections
-        server.max_per_address = self._max_per_address
-        server.by_address = Counter()
-        server.trusted = self._trusted
-        self._sweeper = asyncio.create_task(_sweep(server))
+    async def setup(self) -> None:
+        """Start the application."""
+        app_runner = web.AppRunner(self.app)
+        await app_runner.setup()
+        assert app_runner.server is not None
+        self._api_server.app_handler = app_runner.server.request_handler
+        self._api_server.request_factory = app_runner.server.request_factory
+        logging.getLogger("aiohttp.server").addFilter(_is_server_error)
+        await super().setup()
+        self._sweeper = asyncio.create_task(_sweep(self._api_server))
         self._sweeper.add_done_callback(raise_from_task)
-        return server
+
+    async def shutdown(self) -> None:
+        """Called by `cleanup` once no further request is accepted."""
+        for connection in list(self._api_server.admitted):
+            if not connection.used:
+                connection.abort()  # aiohttp would keep a new connection, drop its request, and delay shutdown
+        await self.app.shutdown()
 
     async def cleanup(self) -> None:
-        """End all connections."""
+        """End all connections and stop the application."""
         if self._sweeper is not None:
             self._sweeper.cancel()
         await super().cleanup()
+        await self.app.cleanup()
 
 
 class TlsSite(web.BaseSite):
@@ -259,7 +277,9 @@ class TlsSite(web.BaseSite):
         backlog: int = 128,
     ) -> None:
         super().__init__(runner, backlog=backlog)
+        self._api_runner = runner
         self._address = host, port
+        self._listen_backlog = backlog
         self._certificate = certificate
         self._listener: TlsServer | None = None
 
@@ -271,7 +291,7 @@ class TlsSite(web.BaseSite):
     async def start(self) -> None:
         """Listen. Raises OSError when the port is taken."""
         await super().start()
-        make_protocol = self._runner.server
+        make_protocol = self._api_runner.server
         assert make_protocol is not None
         self._listener = TlsServer(
             make_protocol,
@@ -281,7 +301,7 @@ class TlsSite(web.BaseSite):
             seconds=TLS_SECONDS,
             most=MAX_BEGINNING,
         )
-        await self._listener.start(*self._address, self._backlog)
+        await self._listener.start(*self._address, self._listen_backlog)
 
     async def stop(self) -> None:
         """Listen no more."""

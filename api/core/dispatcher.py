@@ -94,9 +94,6 @@ class Dispatcher:
     async def handle(self, request: web.Request) -> web.StreamResponse:
         """Answer one request."""
         services = self._services
-        if request.protocol.writing_paused:
-            # Backpressure: a client that does not read waits, and is eventually disconnected (`aiohttp_server.py`).
-            await request.writer.drain()
         began = perf_counter()  # uvloop's own clock counts whole milliseconds
         services.metrics.in_flight += 1
         try:
@@ -127,8 +124,8 @@ class Dispatcher:
     async def meet_expectation(self, request: web.Request) -> web.StreamResponse | None:
         """`Expect: 100-continue` is met; any other expectation is a problem instead of aiohttp's plain text."""
         if request.headers.get("Expect", "").lower() == "100-continue":
-            await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
-            request.writer.output_size = 0  # as aiohttp's own handler does: the answer is still to come
+            if request.transport is not None and not request.transport.is_closing():
+                request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
             return None
         return problem_answer(Refusal("expectation-failed"), self._services.replica.applied_index)
 

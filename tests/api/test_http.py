@@ -691,7 +691,8 @@ async def test_a_connection_that_has_just_been_made_does_not_hold_up_the_end(nod
     with listener, socket.create_connection(listener.getsockname()):
         ours, _ = listener.accept()
         transport, _ = await asyncio.get_running_loop().connect_accepted_socket(asyncio.Protocol, ours)
-        protocol = aiohttp_server._Protocol(runner.server, node.replica, loop=asyncio.get_running_loop())  # type: ignore[arg-type]  # a fake replica
+        protocol = runner.server()
+        transport.set_protocol(protocol)
         protocol.connection_made(transport)
-        protocol.close()
+        await runner.shutdown()
         assert transport.is_closing()

@@ -41,7 +41,7 @@ REQUESTS = {
     "bad HTTP": b"GET / HTTP/9\r\n\r\n",
     "stream": b"GET /api/v1/events HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n\r\n",
 }
-HEAVY = {"_Protocol", "Request", "StreamReader", "SSLProtocol"}
+HEAVY = {"_Connection", "_ProblemHandler", "Request", "StreamReader", "SSLProtocol"}
 
 
 def _garbage() -> Counter[str]:
@@ -77,7 +77,9 @@ async def _left_by_resets(replica: FakeReplica, folder: Path, tls: bool) -> dict
         return client
 
     def is_over() -> bool:
-        return not server.connections and not any("RequestLoop" in repr(task) for task in asyncio.all_tasks())
+        return not server.connections and not any(
+            "RequestHandler" in repr(task) for task in asyncio.all_tasks()
+        )
 
     left = {}
     try:
