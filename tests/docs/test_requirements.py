@@ -75,9 +75,10 @@ def test_any_package_index_serves_them(name: str) -> None:
     assert all("--hash=sha256:" in line for line in lines)
 
 
-def test_aiohttp_is_held_to_the_tested_minor_version() -> None:
-    """The server uses its private names."""
+def test_aiohttp_is_allowed_up_to_its_next_major_version() -> None:
+    """Its security fixes must be installable. Older releases lack limits that the server relies on."""
     (allowed,) = (each.specifier for each in asked_for() if each.name == "aiohttp")
     (version,) = pinned("run.txt")["aiohttp"]
     major, minor = map(int, version.split(".")[:2])
-    assert not list(allowed.filter([f"{major}.{minor - 1}.99", f"{major}.{minor + 1}.0"]))
+    older, newer, next_major = f"{major}.{minor - 1}.99", f"{major}.{minor + 1}.0", f"{major + 1}.0.0"
+    assert list(allowed.filter([older, version, newer, next_major])) == [version, newer]
