@@ -10,14 +10,15 @@ import asyncio
 import random
 import time
 from collections import Counter
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 
+from scripts.tools.chaos.wires import on_wires
 from scripts.tools.cluster.cluster import NodeProcess, running_cluster
-from scripts.tools.cluster.network import on_a_network
 from scripts.tools.cluster.raw import Raw, Said, slot
 from scripts.tools.seeds import seed_of_run
 
@@ -78,7 +79,7 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
     when it was asked, stale ones say how old they are, no booking is confirmed that is not there for ever, each once.
     """
     rng = random.Random(seed_of_run())
-    async with running_cluster(tmp_path) as cluster, on_a_network(cluster) as network:
+    async with running_cluster(tmp_path) as cluster, on_wires(cluster) as network:
         nodes = list(cluster)
         ada = await Raw(cluster.session).sign_in(nodes, "ada", rng=rng)
         kept: dict[str, str] = {}  # key -> booking
@@ -88,13 +89,15 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
         for _ in range(CUTS):
             old = await cluster.wait_for_leader()
             others = [node for node in nodes if node is not old]
+            old_wires = [wire for node in others for wire in network.between(old.id, node.id)]
             watch = _Watch(ada, old)
             told: dict[str, asyncio.Task[Said]] = {}
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(watch.read("/history?limit=200"))
                 tasks.create_task(watch.read("/history?limit=200&consistency=stale"))
                 await asyncio.sleep(0.1)
-                network.cut_off(old)
+                partition = ExitStack()
+                partition.enter_context(network.held(old_wires))
                 mend_at = time.monotonic() + rng.uniform(*CUT_SECONDS)
                 ended_at = mend_at + 0.7
                 while time.monotonic() < ended_at:
@@ -108,8 +111,8 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
                         kept[key] = said.body["id"]
                     await asyncio.sleep(0.05)
                     if time.monotonic() > mend_at:
-                        network.mend()
-                network.mend()
+                        partition.close()
+                partition.close()
                 watch.stop.set()
             for key, task in told.items():
                 settled = await ada.settle(nodes, "/api/v1/bookings", wishes[key], key, rng=rng)

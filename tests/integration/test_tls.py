@@ -16,6 +16,7 @@ import yaml
 from deskraft.client._async_client import Client
 from deskraft.node.config.authority import Authority
 from deskraft.node.transport.certificates import trusting
+from scripts.tools.chaos.wires import on_wires
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
@@ -24,8 +25,6 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
-from scripts.tools.cluster.network import Wire, on_a_network
-from scripts.tools.ports import free_ports
 
 HERE = "127.0.0.1"
 HOURS = range(8, 22)
@@ -213,17 +212,18 @@ async def test_no_secret_is_on_any_wire(tmp_path: Path, scheme: str) -> None:
     connector = aiohttp.TCPConnector(ssl=trusting(tmp_path / "certs" / "ca.pem"), force_close=True)
     async with (
         running_cluster(tmp_path, extra=tls if scheme == "https" else {}) as cluster,
-        on_a_network(cluster) as network,
+        on_wires(cluster) as network,
         aiohttp.ClientSession(connector=connector) as session,
     ):
-        wire = Wire("client", "n1", free_ports(1)[0], cluster["n1"].api)
-        captured = wire.capture = network.capture()
-        await wire.open()
+        captured = bytearray()
+        for wire in network.wires:
+            wire.capture = captured
+        (api_wire,) = network.before_api("n1")
         ada = {"login": "ada@example.org", "password": "a long pass phrase"}
         tokens: dict[str, str] = {}
 
         async def done(call: str) -> bool:
-            url = f"{scheme}://{HERE}:{wire.port}/api/v1/auth/{call}"
+            url = f"{scheme}://{api_wire.address}/api/v1/auth/{call}"
             async with session.post(url, json=ada, headers={"Idempotency-Key": call}) as answer:
                 tokens.update(await answer.json())
                 return answer.ok
@@ -231,7 +231,6 @@ async def test_no_secret_is_on_any_wire(tmp_path: Path, scheme: str) -> None:
         await cluster.wait_until(lambda: done("register"), LEADER_SECONDS, "no account")
         await cluster.wait_until(lambda: done("login"), LEADER_SECONDS, "no session")
         await cluster.wait_until_equal()
-        await wire.close()
         secrets = [*ada.values(), "$argon2id$", tokens["access_token"], tokens["refresh_token"]]
         assert len(captured) > 2_000
         assert [each for each in secrets if each.encode() in captured] == (

@@ -73,6 +73,7 @@ class ProxiedWire:
         self.receiver = receiver
         self.address = f"127.0.0.1:{port}"
         self.weather = Weather()
+        self.capture: bytearray | None = None  # if set, receives the bytes of both directions
         self._port = port
         self._host, _, number = target.rpartition(":")
         self._target_port = int(number)
@@ -137,6 +138,8 @@ class ProxiedWire:
                 if weather.bytes_per_second:
                     await asyncio.sleep(pace.pause_seconds(len(data), weather.bytes_per_second, clock()))
                 await self._whole.wait()
+                if self.capture is not None:
+                    self.capture += data
                 sink.write(data)
                 await sink.drain()
         except OSError:
