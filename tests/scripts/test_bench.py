@@ -30,7 +30,7 @@ def test_lists_of_names() -> None:
     """In the order of the cases, whatever the order given; a mistake names what there is."""
     assert list_of(CASES, "mix, book") == ["book", "mix"]
     for known, text, words in (
-        (CASES, "bok", "unknown: bok; there is: core, availability"),
+        (CASES, "bok", "unknown: bok; there is: availability, history"),
         (CASES, ",", "names expected"),
         (PEERS, "mysql", "unknown: mysql; there is: aiohttp"),
     ):
@@ -45,7 +45,7 @@ def test_a_peer_or_a_commit_makes_a_run_paired(capsys: pytest.CaptureFixture[str
     for words in (["--peers", "etcd"], ["--against", "HEAD"]):
         assert parse(words).paired and "failure" not in parse(words).case
         with pytest.raises(SystemExit):
-            parse([*words, "--case", "core"])
+            parse([*words, "--case", "state"])
         assert "a paired run has these cases" in capsys.readouterr().err
 
 

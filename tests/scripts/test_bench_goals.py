@@ -42,10 +42,10 @@ def test_a_run_replaces_the_one_that_it_supersedes(tmp_path: Path) -> None:
             Series("book", "v1", [3000], [40], [0.8]),
             Series("book", CONSTANT, [20_000], [5], [0.1]),
         ]
-        figures = table.figures_of([], [], series)
+        figures = table.figures_of([], series)
         assert (figures["book.cpu"], figures["book.lead"]) == (4, rate / 2000)
         figures |= {key: rate for key in table.GOALS if table.case_of(key) in ("office", "rush")}
-        report = Report(machine, 1, [], [], [], [], [], [], [], [], series, figures=figures)
+        report = Report(machine, 1, [], [], [], [], [], [], series, figures=figures)
         recorded.record(report, commit, "--case book", tmp_path)
     page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
     for row in (

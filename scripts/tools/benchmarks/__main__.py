@@ -19,21 +19,15 @@ from scripts.tools.benchmarks import (
     backlog,
     backup,
     catchup,
-    core,
-    idle,
-    library,
-    login,
     over_http,
     paired,
     pauses,
     report,
 )
 from scripts.tools.benchmarks.catchup import CatchupFigures
-from scripts.tools.benchmarks.core import CoreFigures
 from scripts.tools.benchmarks.goals import failover, links, loads, recorded, state, streams, table
 from scripts.tools.benchmarks.history import costs
 from scripts.tools.benchmarks.history.figure import Figure
-from scripts.tools.benchmarks.library import LibraryFigures
 from scripts.tools.benchmarks.office import heavy, plain, rush, scaling
 from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.page_figures import PageFigures
@@ -110,17 +104,13 @@ def main() -> int:
     load_before, work_before_ms = os.getloadavg()[0], python_work_ms()
     parent = ROOT / "data"  # a disk, as a node's: /tmp may be memory, where a sync costs nothing
     parent.mkdir(exist_ok=True)
-    core_figures: list[CoreFigures] = []
     http_figures: list[Figures] = []
     catchup_figures: list[CatchupFigures] = []
-    library_figures: list[LibraryFigures] = []
     page_figures: list[PageFigures] = []
     pause_figures: list[PauseFigures] = []
     backup_figures: list[backup.BackupFigures] = []
     backlog_rounds: list[backlog.Round] = []
     backlog_violations: list[str] = []
-    idle_percent: list[float] = []
-    login_figures: list[login.LoginFigures] = []
     history: list[Figure] = []
     pause_violations: list[str] = []
     series: list[paired.Series] = []
@@ -130,9 +120,6 @@ def main() -> int:
         folder = Path(name)
         sync_ms = disk_sync_ms(folder)
         try:
-            if "core" in chosen.case:
-                (folder / "members").mkdir()
-                core_figures = uvloop.run(core.run(folder / "members", chosen.seconds))
             if chosen.paired and http_cases:
                 series, paired_violations = uvloop.run(paired.run(folder, chosen))
             elif http_cases:
@@ -144,15 +131,6 @@ def main() -> int:
                 say(f"case {case}")
                 (folder / f"case-{case}").mkdir()
                 figures |= uvloop.run(GOAL_CASES[case](folder / f"case-{case}", chosen))
-            if "client" in chosen.case:
-                (folder / "client").mkdir()
-                library_figures = uvloop.run(library.run(folder / "client", chosen.seconds))
-            if "login" in chosen.case:
-                (folder / "login").mkdir()
-                login_figures = [uvloop.run(login.run(folder / "login", chosen.seconds))]
-            if "idle" in chosen.case:
-                (folder / "idle").mkdir()
-                idle_percent = idle.run(folder / "idle", chosen.seconds)
             if "backlog" in chosen.case:
                 (folder / "backlog").mkdir()
                 backlog_rounds, backlog_violations = uvloop.run(
@@ -181,19 +159,16 @@ def main() -> int:
                 f"bench: VIOLATED: not measured to the end: {type(error).__name__}: {error}", file=sys.stderr
             )
             return 1
-    figures |= table.figures_of(core_figures, http_figures, series)
+    figures |= table.figures_of(http_figures, series)
     told = report.Report(
         report.machine(sync_ms, load_before, work_before_ms),
         chosen.seconds,
         http_figures,
-        core_figures,
         catchup_figures,
-        library_figures,
         page_figures,
         pause_figures,
         report.targets_of(http_figures, figures, page_figures, pause_figures) + report.goals_of(history),
         [
-            *(text for run in core_figures for text in run.violations),
             *(text for case in http_figures for text in case.violations),
             *(text for case in catchup_figures for text in case.violations),
             *(text for case in backup_figures for text in case.violations),
@@ -205,8 +180,6 @@ def main() -> int:
         series,
         backup=backup_figures,
         backlog_rounds=backlog_rounds,
-        idle_percent=idle_percent,
-        login=login_figures,
         history=history,
         figures=figures,
     )

@@ -152,11 +152,7 @@ class Nodes:
 
     def cpu_seconds(self) -> float:
         """CPU of all nodes since their start."""
-        return self._spent_seconds + sum(self.cpu_seconds_of_each())
-
-    def cpu_seconds_of_each(self) -> list[float]:
-        """Of the running processes."""
-        return [cpu_seconds(child.process.pid) for child in self._alive()]
+        return self._spent_seconds + sum(cpu_seconds(child.process.pid) for child in self._alive())
 
     def pids(self) -> list[int]:
         """Of the running processes."""

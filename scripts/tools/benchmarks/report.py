@@ -15,11 +15,8 @@ from scripts.benchmark import GOAL_CASES
 from scripts.tools.benchmarks import backlog, paired
 from scripts.tools.benchmarks.backup import BackupFigures
 from scripts.tools.benchmarks.catchup import CatchupFigures
-from scripts.tools.benchmarks.core import CoreFigures
 from scripts.tools.benchmarks.goals.table import GOALS, case_of, shown
 from scripts.tools.benchmarks.history.figure import Figure
-from scripts.tools.benchmarks.library import LibraryFigures
-from scripts.tools.benchmarks.login import LoginFigures
 from scripts.tools.benchmarks.over_http import Figures, quantile
 from scripts.tools.benchmarks.page_figures import PageFigures
 from scripts.tools.benchmarks.pauses import LATE_BOUNDS_SECONDS, PauseFigures
@@ -60,9 +57,7 @@ class Report(Struct):
     machine: Machine
     seconds: float
     http: list[Figures]
-    core: list[CoreFigures]
     catchup: list[CatchupFigures]
-    library: list[LibraryFigures]
     page: list[PageFigures]
     pauses: list[PauseFigures]
     targets: list[Target]
@@ -70,8 +65,6 @@ class Report(Struct):
     series: list[paired.Series] = []
     backup: list[BackupFigures] = []
     backlog_rounds: list[backlog.Round] = []
-    idle_percent: list[float] = []
-    login: list[LoginFigures] = []
     history: list[Figure] = []
     figures: dict[str, float] = {}  # by the keys of `GOALS`
 
@@ -156,16 +149,6 @@ def tables(report: Report) -> str:
             "",
             *columns(("with a past", "measured"), [(each.name, each.text) for each in report.history]),
         ]
-    if report.core:
-        rows = [
-            (
-                f"{run.what} on {run.where}", f"{run.outstanding}", f"{run.per_second:,.0f}", f"{run.p50_ms:.2f}",
-                f"{run.p99_ms:.2f}", f"{run.max_ms:.1f}", f"{run.cpu_s_per_1000:.3f}", f"{run.maker_cpu:.0%}",
-            )
-            for run in report.core
-        ]  # fmt: skip
-        heads = ("core", "outstanding", "per s", "p50 ms", "p99 ms", "max ms", "CPU s/1000", "maker's core")
-        lines += ["", *columns(heads, rows)]
     if report.http:
         rows = [
             (
@@ -186,19 +169,6 @@ def tables(report: Report) -> str:
             for each in report.http
             if each.errors or each.failed
         ]
-    if report.library:
-        raw_ms = report.library[0].p50_ms
-        rows = [
-            (
-                each.name,
-                f"{each.requests:,}",
-                f"{each.p50_ms:.2f}",
-                f"{each.p99_ms:.2f}",
-                f"{each.p50_ms - raw_ms:.2f}",
-            )
-            for each in report.library
-        ]
-        lines += ["", *columns(("client", "requests", "p50 ms", "p99 ms", "added ms"), rows)]
     if report.page:
         rows = [
             (
@@ -211,10 +181,6 @@ def tables(report: Report) -> str:
             "page, CPU ms", "times", "scripting", "drawing", "longest task", "worst scripting", "worst task", "shown after ms",
         )  # fmt: skip
         lines += ["", *columns(heads, rows)]
-    lines += [line for each in report.login for line in ("", *each.lines())]
-    if percents := report.idle_percent:
-        nodes = ", ".join(f"{percent:.2f}" for percent in percents)
-        lines += ["", f"idle: {sum(percents) / len(percents):.2f} % of a core for each node ({nodes})"]
     if report.backlog_rounds:
         lines += ["", *backlog.lines(report.backlog_rounds)]
     for run in report.catchup:
@@ -302,14 +268,10 @@ def conclusion(report: Report) -> str:
     met = sum(target.met for target in report.targets)
     speed = f"; {met} of {len(report.targets)} speed targets met" if report.targets else ""
     ran = (
-        len(report.core)
-        + len(report.http)
+        len(report.http)
         + len(report.series)
-        + bool(report.library)
         + len(report.catchup)
         + len(report.backlog_rounds)
-        + bool(report.idle_percent)
-        + len(report.login)
         + len(report.backup)
         + bool(report.pauses)
         + bool(report.history)

@@ -6,7 +6,6 @@ from statistics import median
 from typing import NamedTuple
 
 from scripts.benchmark import STORES
-from scripts.tools.benchmarks.core import CoreFigures
 from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series, ratios
 
@@ -77,8 +76,6 @@ GOALS = {
         for peer in ("etcd", "rqlite")
         for key, word in (("p50", "median"), ("max", "slowest"))
     },
-    "core.rate": Goal("commands/s with 100 outstanding"),
-    "core.p50": Goal("median with one outstanding, ms"),
     "state.rate": Goal("commands/s"),
     "basket.rate": Goal("bookings/s"),
     "logins.p99": Goal("p99 of bookings meanwhile, ms", most=100),
@@ -111,14 +108,9 @@ def shown(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
-def figures_of(core: list[CoreFigures], http: list[Figures], series: list[Series]) -> dict[str, float]:
+def figures_of(http: list[Figures], series: list[Series]) -> dict[str, float]:
     """What the general cases say of the goals."""
     found: dict[str, float | None] = {}
-    for run in core:
-        if (run.what, run.where, run.outstanding) == ("book", "leader", 100):
-            found["core.rate"] = run.per_second
-        if (run.what, run.where, run.outstanding) == ("book", "leader", 1):
-            found["core.p50"] = run.p50_ms
     for case in http:
         found[f"{case.name}.rate"], found[f"{case.name}.p99"] = case.per_second, case.p99_ms
         found[f"{case.name}.cpu"] = case.ratio
