@@ -1,4 +1,4 @@
-"""`@rule` declares the function that applies a command, with the command's traits.
+"""`@rule` declares the function that applies a command, with the command's traits; `@timer_handler` the one that a timer runs.
 
 The dispatcher, the disk reserve, the API and the reference read the traits from here (`dispatch.RULES`); there is no other list of commands.
 """
@@ -21,6 +21,8 @@ P = ParamSpec("P")  # optional arguments, for other rules that call it
 Apply = Callable[Concatenate[Tables, ApplyContext, Envelope, C, P], Outcome]
 StepUpCondition = Callable[[Tables, str, C], bool]  # of the tables, the user's id and the command
 Places = Callable[[Any], Iterable[BookSeat]]  # of the command
+Fire = Callable[[Tables, ApplyContext, str], None]  # gets the timer's subject without its prefix
+OnSkip = Callable[[Tables, str], None]  # likewise
 
 
 class Rule(Struct, frozen=True, kw_only=True):
@@ -94,5 +96,29 @@ def rule(
             takes_dates=takes_dates,
         )
         return apply
+
+    return register
+
+
+class TimerHandler(Struct, frozen=True):
+    """What happens when a timer of one kind is due."""
+
+    fire: Fire  # It must cancel the timer or set it again.
+    on_skip: (
+        OnSkip | None
+    )  # Runs instead of `fire` when an operator skips the timer, which is then suspended.
+
+
+TIMER_HANDLERS: dict[str, TimerHandler] = {}  # by prefix; complete once `dispatch` has been imported
+
+
+def timer_handler(prefix: str, *, on_skip: OnSkip | None = None) -> Callable[[Fire], Fire]:
+    """Register the handler of the timers with this prefix (`store/timers.py`), in a feature's `rules.py` or a module that it imports."""
+
+    def register(fire: Fire) -> Fire:
+        if prefix in TIMER_HANDLERS:
+            raise TypeError(f"the timer {prefix} has two handlers")
+        TIMER_HANDLERS[prefix] = TimerHandler(fire, on_skip)
+        return fire
 
     return register

@@ -9,24 +9,12 @@ one entry, and from version 3 on no more than its work budget allows (`budget.py
 from __future__ import annotations
 
 from deskraft.statemachine import deferred
-from deskraft.statemachine.accounts.deletion import rules as deletion
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import settling
-from deskraft.statemachine.booking import deadlines
-from deskraft.statemachine.booking.approval.rules import lapse
-from deskraft.statemachine.booking.checkin.rules import nobody_came
-from deskraft.statemachine.booking.front_desk.rules import forget_guest
-from deskraft.statemachine.booking.passes import rules as passes
-from deskraft.statemachine.booking.rooms import notices as meetings
-from deskraft.statemachine.booking.waitlist import rechecks
-from deskraft.statemachine.booking.waitlist.model import WaitingEnded
-from deskraft.statemachine.booking.waitlist.rules import serve_postponed
 from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION, allow_upkeep
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
-from deskraft.statemachine.delivery.notifications import bursts
-from deskraft.statemachine.delivery.notifications.rules import remind
 from deskraft.statemachine.delivery.sinks import rules as sinks
 from deskraft.statemachine.limits import (
     MAX_DUE_PER_ENTRY,
@@ -34,23 +22,10 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.protocol import (
     Batch,
 )
-from deskraft.statemachine.spaces.spaces import pending
+from deskraft.statemachine.registry import TIMER_HANDLERS
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP, UNLINKING
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.store.timers import (
-    BURST_DUE,
-    CHANGE_DUE,
-    GUEST_DUE,
-    LAPSE_DUE,
-    LOT_DUE,
-    MEETING_DUE,
-    POSTPONED_DUE,
-    RECHECK_DUE,
-    REMINDER_DUE,
-    REQUEST_DUE,
-    SECURITY_DUE,
-    WAITER_DUE,
-)
+from deskraft.statemachine.store.timers import PREFIX_LENGTH
 
 
 def before_commands(tables: Tables, context: ApplyContext, batch: Batch, payload: bytes) -> None:
@@ -114,48 +89,15 @@ def due_ms(tables: Tables) -> int | None:
 
 
 def carry_out(tables: Tables, context: ApplyContext) -> None:
-    """Do what is due, the earliest first."""
+    """Run the handlers of the timers that are due, the earliest first. Features register them with `@timer_handler`."""
     for _ in range(MAX_DUE_PER_ENTRY):
         first = tables.timers.first()
         if first is None or first[0] > context.now_ms or context.exhausted:
             return
-        due = first[1]
-        subject_id = due[len(WAITER_DUE) :]
-        if not tables.steps.upkeep(due):
-            if due.startswith(RECHECK_DUE):
-                # Only this recheck is given up: left in place, it would hold up that day's waitlist for ever.
-                tables.waitlist.drop_recheck(subject_id)
-                tables.timers.resume(due)
-            continue
-        if not deferred.before_timer(tables, context, due, subject_id):
-            continue
-        if due.startswith(WAITER_DUE):
-            waiter = tables.waitlist.by_id[subject_id]
-            tables.waitlist.drop(waiter)
-            if waiter.status == "waiting":
-                context.record(WaitingEnded(waiter, "expired", context.now_ms))
-        elif due.startswith(REMINDER_DUE):
-            remind(tables, context, subject_id)
-        elif due.startswith(MEETING_DUE):
-            meetings.on_timer(tables, context, subject_id)
-        elif due.startswith(GUEST_DUE):
-            forget_guest(tables, context, subject_id)
-        elif due.startswith(SECURITY_DUE):
-            tables.security.expire(subject_id, context.now_ms)
-        elif due == LAPSE_DUE:
-            deletion.sweep(tables, context)
-        elif due.startswith(REQUEST_DUE):
-            if not deadlines.restart_approval(tables, subject_id):
-                lapse(tables, context, subject_id)
-        elif due.startswith(BURST_DUE):
-            bursts.notify(tables, context, subject_id)
-        elif due.startswith(POSTPONED_DUE):
-            serve_postponed(tables, context, tables.waitlist.by_id[subject_id])
-        elif due.startswith(RECHECK_DUE):
-            rechecks.resume(tables, context, subject_id)
-        elif due.startswith(LOT_DUE):
-            passes.expire(tables, context, subject_id)
-        elif due.startswith(CHANGE_DUE):
-            pending.resume(tables, context, subject_id)
-        elif not deadlines.restart_grace(tables, subject_id):
-            nobody_came(tables, context, subject_id)
+        subject = first[1]
+        handler, subject_id = TIMER_HANDLERS[subject[:PREFIX_LENGTH]], subject[PREFIX_LENGTH:]
+        if not tables.steps.upkeep(subject):
+            if handler.on_skip is not None:
+                handler.on_skip(tables, subject_id)
+        elif deferred.before_timer(tables, context, subject, subject_id):
+            handler.fire(tables, context, subject_id)

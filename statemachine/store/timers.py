@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from heapq import heapify, heappop, heappush
 
-# Before the id of whom or what it happens to.
+# A timer's subject is one of these prefixes and an id. Each prefix has a `@timer_handler`.
+PREFIX_LENGTH = 2
 WAITER_DUE = "w:"
 BOOKING_DUE = "b:"
 REMINDER_DUE = "r:"

@@ -21,8 +21,9 @@ from deskraft.statemachine.booking.policies import is_administrator
 from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import LAPSE_DUE
 
 DAY_MS = 24 * 3600 * 1000
 SWEEP_STEP = 10  # users
@@ -44,7 +45,8 @@ def delete_account(
     return users.erase(tables, context, user, envelope.scope, "account-deleted")
 
 
-def sweep(tables: Tables, context: ApplyContext) -> None:
+@timer_handler(LAPSE_DUE)
+def sweep(tables: Tables, context: ApplyContext, _subject_id: str) -> None:
     """Look at the next users."""
     store, position = tables.registration, tables.registration.sweeps[0].position
     user_ids = tables.accounts.user_ids.slice(position, SWEEP_STEP)

@@ -46,9 +46,10 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import AttributedEnvelope, Envelope
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.store.security_log import DAY_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import SECURITY_DUE
 
 
 class Fact(NamedTuple):
@@ -223,3 +224,9 @@ def disown_record(
     origin = envelope.origin if isinstance(envelope, AttributedEnvelope) else None
     position = record(tables, context, Fact("not-me", user_id, str(command.number), user_id), origin)
     return Outcome("ok", context.index, position)
+
+
+@timer_handler(SECURITY_DUE)
+def expire_records(tables: Tables, context: ApplyContext, chain: str) -> None:
+    """Delete the next records of a chain whose retention period has ended."""
+    tables.security.expire(chain, context.now_ms)

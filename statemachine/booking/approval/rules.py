@@ -18,7 +18,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking import deadlines, policies
 from deskraft.statemachine.booking.approval.held_places import approved_place, may_check_in, vacate_approved
 from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved
 from deskraft.statemachine.booking.bookings import history
@@ -33,8 +33,9 @@ from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import REQUEST_DUE
 
 
 @rule(AnswerRequest, grows=False, attributed=False)
@@ -82,9 +83,11 @@ def answer_request(
     return Outcome("ok", context.index, position, booking)
 
 
+@timer_handler(REQUEST_DUE)
 def lapse(tables: Tables, context: ApplyContext, booking_id: str) -> None:
-    """Nobody has answered a request in time."""
-    _refuse(tables, context, tables.bookings.by_id[booking_id], "", "")
+    """Decline a request that was not approved in time, unless the deadline passed during an outage."""
+    if not deadlines.restart_approval(tables, booking_id):
+        _refuse(tables, context, tables.bookings.by_id[booking_id], "", "")
 
 
 def _refuse(

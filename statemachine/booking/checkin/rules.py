@@ -26,9 +26,10 @@ from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import BOOKING_DUE
 
 EARLY_MS = 15 * 60_000  # before the start, from when on one can check in
 
@@ -96,8 +97,11 @@ def admit(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: s
         arrive(tables, context, booking, by_user_id)
 
 
+@timer_handler(BOOKING_DUE)
 def nobody_came(tables: Tables, context: ApplyContext, booking_id: str) -> None:
-    """The grace of a booking is over, and nobody has checked in."""
+    """Release a booking whose grace period has ended without a check-in, unless it ended during an outage."""
+    if deadlines.restart_grace(tables, booking_id):
+        return
     tables.check_ins.drop_expected(booking_id)
     booking = tables.bookings.by_id[booking_id]
     rule = tables.check_ins.rules.get(booking.space_id)

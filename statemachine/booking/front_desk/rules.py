@@ -31,8 +31,9 @@ from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import GUEST_DUE
 
 
 @rule(BookFor, places=lambda command: (command.want,), attributed=False)
@@ -110,6 +111,7 @@ def _are_too_long(*texts: str) -> bool:
     return any(len(text) > MAX_NOTE_CHARS for text in texts)
 
 
+@timer_handler(GUEST_DUE)
 def forget_guest(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """The time for which the name of a guest is kept is over."""
     booking, is_history = tables.bookings.by_id[booking_id], tables.bookings.details[booking_id].is_history

@@ -27,9 +27,10 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import LOT_DUE
 
 _LAST_DATE = 3_652_059  # the ordinal of 9999-12-31
 
@@ -134,6 +135,7 @@ def _why_no_holder(tables: Tables, key: AccountKey) -> Code | None:
     return None if user is not None and user.login_key else "user-not-found"
 
 
+@timer_handler(LOT_DUE)
 def expire(tables: Tables, context: ApplyContext, subject_id: str) -> None:
     """The timer of an account has fired: book the expiry of its lots whose time is over."""
     transaction = Transaction(tables, context)

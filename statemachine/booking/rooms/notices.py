@@ -27,8 +27,10 @@ from deskraft.statemachine.limits import (
     ORPHANED_MEETING_KEPT_MS,
 )
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import timer_handler
 from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import MEETING_DUE
 
 ATTENDEE_WORK = 2  # of storing one
 MAIL_WORK = 20  # of checking and counting a mail to a guest
@@ -100,6 +102,7 @@ def _count_mail(
     return True
 
 
+@timer_handler(MEETING_DUE)
 def on_timer(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """Announce a change of the booking, or delete its list."""
     meeting, booking = tables.meetings.by_booking[booking_id], tables.bookings.by_id[booking_id]

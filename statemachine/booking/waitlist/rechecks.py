@@ -25,8 +25,9 @@ from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.registry import timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.store.timers import POSTPONED_DUE
+from deskraft.statemachine.store.timers import POSTPONED_DUE, RECHECK_DUE
 from deskraft.statemachine.store.waitlist import Queued
 
 Place = tuple[int, int]  # in a queue
@@ -117,6 +118,13 @@ def _widen(
 # --- continuing -----------------------------------------------------------------------------------------------
 
 
+def _abandon(tables: Tables, name: str) -> None:
+    """Drop a skipped recheck instead of suspending it: left in place, it would block that day's waitlist for ever."""
+    tables.waitlist.drop_recheck(name)
+    tables.timers.resume(RECHECK_DUE + name)
+
+
+@timer_handler(RECHECK_DUE, on_skip=_abandon)
 def resume(tables: Tables, context: ApplyContext, name: str) -> None:
     """The timer of a recheck fires."""
     recheck = tables.waitlist.recheck_named(name)

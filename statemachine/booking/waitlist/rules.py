@@ -7,12 +7,12 @@ waitlist either way.
 **Order.** First come, first served; the order is that of the log, so every member promotes the same person. A user whose request does
 not fit what became free, or whom a policy forbids the booking at that moment, keeps their place and is skipped; they are checked again
 when something of theirs ends that may have been in the way, such as another booking. If the obstacle expires with time (a booking
-ends, a day enters the horizon, a group's reservation lapses), the skipped entry gets a timer (`Postponed`), and `statemachine/upkeep.py` rechecks
+ends, a day enters the horizon, a group's reservation lapses), the skipped entry gets a timer (`Postponed`), and `serve_postponed` rechecks
 only that entry. A user who joins while the place is free gets it at once, unless somebody ahead of them may have it by now: what
 forbade it (a quota, a block) may be over. A place that stays free because none of those who wait for it may have it can be booked by
 anybody.
 
-**Expiry.** An entry expires when its time begins (`statemachine/upkeep.py`). One that no longer fits the space's hours is skipped, and shown to its
+**Expiry.** An entry expires when its time begins (`expire_entry`). One that no longer fits the space's hours is skipped, and shown to its
 owner as outdated (`refit.py`).
 """
 
@@ -57,11 +57,12 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import POSTPONED_DUE, WAITER_DUE
 
 _EVERYBODY = ""  # in `ApplyContext.deferred_users`
 # of policy; the others may be over when a place is free
@@ -327,8 +328,19 @@ def serve_holders(
             serve(tables, context, waiter)
 
 
-def serve_postponed(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> None:
+@timer_handler(WAITER_DUE)
+def expire_entry(tables: Tables, context: ApplyContext, waiter_id: str) -> None:
+    """Remove a waitlist entry whose time has come."""
+    waiter = tables.waitlist.by_id[waiter_id]
+    tables.waitlist.drop(waiter)
+    if waiter.status == "waiting":
+        context.record(WaitingEnded(waiter, "expired", context.now_ms))
+
+
+@timer_handler(POSTPONED_DUE)
+def serve_postponed(tables: Tables, context: ApplyContext, waiter_id: str) -> None:
     """Recheck a postponed entry whose obstacle has expired, in queue order with others that became eligible for the same place."""
+    waiter = tables.waitlist.by_id[waiter_id]
     for each in _rivals(tables, context, waiter):
         postponed = tables.waitlist.postponed.get(each.id)
         if postponed is not None and postponed.due_ms <= context.now_ms:

@@ -14,11 +14,14 @@ from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import closed_zones, is_staff
 from deskraft.statemachine.delivery.notifications.model import Burst, ColleagueBooked, RequestsWaiting
+from deskraft.statemachine.registry import timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import BURST_DUE
 
 HIDDEN_ZONES_VERSION = 3
 
 
+@timer_handler(BURST_DUE)
 def notify(tables: Tables, context: ApplyContext, name: str) -> None:
     """Emit the notifications of a burst that is due."""
     burst = tables.notifications.end_burst(name)

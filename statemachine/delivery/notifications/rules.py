@@ -60,8 +60,9 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope, Event
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.registry import rule
+from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import REMINDER_DUE
 
 _KINDS: dict[type, MailKind] = {
     SeatBooked: "confirmed",
@@ -161,6 +162,7 @@ def confirm_address(
     return Outcome("ok", context.index, context.record(AddressConfirmed(user_id, context.now_ms)), settings)
 
 
+@timer_handler(REMINDER_DUE)
 def remind(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """Emit the due reminder that a booking is about to begin."""
     tables.notifications.drop_reminder(booking_id)

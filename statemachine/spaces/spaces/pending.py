@@ -25,6 +25,7 @@ from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingA
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.registry import timer_handler
 from deskraft.statemachine.spaces.spaces.closing import closed_around
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
@@ -34,6 +35,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     seat_name,
 )
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import CHANGE_DUE
 
 CATCH_UP_VERSION = 4  # the version since when pending work is applied before a booking is touched
 JUDGING_WORK = 5  # of a booking against ranges; timetables take four times as much
@@ -64,6 +66,7 @@ def begin(
         tables.pending_changes.put(replace(change, seat_ids=seat_ids, shrunk=shrunk))
 
 
+@timer_handler(CHANGE_DUE)
 def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
     """Go on with the change of this revision. Every call finishes at least one day of one seat."""
     change = tables.pending_changes.by_revision[revision]
