@@ -92,9 +92,8 @@ def seat_filter(
         return None, None
     context = ApplyContext(0, now_ms)
     want = replace(trial_place(state, space, start_cell, slots), seat_id=some_seat.id)
-    denial = decision.decide(
-        state, context, actor_id, want, user_id, begun=begun, leaving=leaving, any_seat=True
-    )
+    request = decision.Request(actor_id, want, user_id, begun=begun, leaving=leaving, any_seat=True)
+    denial = decision.decide(state, context, request)
     if denial is not None:
         return denial, None
     closed = policies.closed_zones(state, policies.whose_zones(state, actor_id, user_id, space.id), space.id)
@@ -136,6 +135,5 @@ def why_no_room(
     want = with_seat(trial_place(state, space, start_cell, slots), seat_id)
     if not is_free(state, want):
         return "seat-taken", None
-    return decision.decide(
-        state, ApplyContext(0, now_ms), actor_id, want, user_id, begun=begun, leaving=leaving
-    )
+    request = decision.Request(actor_id, want, user_id, begun=begun, leaving=leaving)
+    return decision.decide(state, ApplyContext(0, now_ms), request)

@@ -17,6 +17,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from msgspec import Struct
+
 from deskraft.statemachine.booking import deprecated, hidden_seats, personal_limits, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
@@ -39,37 +41,37 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 Denial = tuple[Code, Limit | None]  # without a limit: nobody may have the place
 
 
-def decide(
-    tables: Tables,
-    context: ApplyContext,
-    actor_id: str,
-    want: BookSeat,
-    for_user_id: str = "",
-    *,
-    begun: bool = False,
-    leaving: Booking | None = None,
-    beside: Sequence[BookSeat] = (),
-    any_seat: bool = False,
-    exempt: bool = False,
-    asker_id: str = "",
-    trial: Transaction | None = None,
-) -> Denial | None:
-    """Why the actor may not book a place, or None. The actor "" is an anonymous reader.
+class Request(Struct, frozen=True):
+    """What `decide` is asked: may the actor book this seat at this time?"""
 
-    `for_user_id`: whose booking it will be, when not the actor's. `begun`: the place may have begun. `leaving`: the booking that moves
-    there. `beside`: the places that the same command books before it. `any_seat`: the desk stands for all desks, and the caller asks
-    `seat_breach` and a `Payer` about each. `exempt`: the actor is known to be an administrator, and the caller sees to the passes.
-    `asker_id`: who gets the answer, when not the actor.
-    `trial`: has paid for the places `beside`, and pays for this one.
-    """
+    actor_id: str  # "" is an anonymous reader.
+    want: BookSeat
+    for_user_id: str = ""  # Whose booking it will be, when not the actor's.
+    begun: bool = False  # Its first slot may have started.
+    leaving: Booking | None = None  # The booking that moves there.
+    pending_items: Sequence[BookSeat] = ()  # What the same command books before it.
+    trial: Transaction | None = None  # It has paid for the pending items, and pays for this one.
+    any_seat: bool = False  # The desk stands for all; the caller asks `seat_breach` and a `Payer` about each.
+    exempt: bool = False  # The actor is known to be an administrator, and the caller handles the passes.
+    asker_id: str = ""  # Who gets the response, when not the actor.
+
+
+def decide(tables: Tables, context: ApplyContext, request: Request) -> Denial | None:
+    """Why the request must be rejected, or None."""
+    actor_id, want, for_user_id, leaving = (
+        request.actor_id,
+        request.want,
+        request.for_user_id,
+        request.leaving,
+    )
     fault = (
-        validate_placement(tables, context, want, begun=begun)
+        validate_placement(tables, context, want, begun=request.begun)
         if leaving is None
         else _validate_change(tables, context, actor_id, leaving, want)
     )
-    if tables.spaces.rules and not (any_seat or exempt):
+    if tables.spaces.rules and not (request.any_seat or request.exempt):
         fault = hidden_seats.conceal(
-            tables, fault, want, asker_id or actor_id, for_user_id or actor_id, leaving
+            tables, fault, want, request.asker_id or actor_id, for_user_id or actor_id, leaving
         )
     if fault is not None:
         return fault, None
@@ -80,31 +82,45 @@ def decide(
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     payer = (
         None
-        if any_seat or exempt
-        else payer_for(tables, context, actor_id, user_id, want, leaving, trial or beside)
+        if request.any_seat or request.exempt
+        else payer_for(
+            tables, context, actor_id, user_id, want, leaving, request.trial or request.pending_items
+        )
     )
-    if exempt or (actor_id and policies.is_administrator(tables, actor_id)):
+    if request.exempt or (actor_id and policies.is_administrator(tables, actor_id)):
         return None if payer is None else payer.breach(want.seat_id)
     if tables.version < DECISION_VERSION:
         return deprecated.check_booking_policy(
-            tables, context, actor_id, want, leaving, beside, for_user_id, any_seat=any_seat
+            tables,
+            context,
+            actor_id,
+            want,
+            leaving,
+            request.pending_items,
+            for_user_id,
+            any_seat=request.any_seat,
         )
     held = leaving
     if leaving is not None:
         if (breach := _cutoff_breach(tables, context, actor_id, leaving, want)) is not None:
             return breach
         held = _nearest_held(tables, leaving, want)
-    if tables.spaces.rooms and (breach := rooms.gap_breach(tables, want, leaving, beside)) is not None:
+    if (
+        tables.spaces.rooms
+        and (breach := rooms.gap_breach(tables, want, leaving, request.pending_items)) is not None
+    ):
         return breach
     rules = tables.spaces.rules.get(want.space_id)
     if rules is not None:
         context.work += len(rules.zones) // 2 + len(rules.group_policies) // 16
-        if rules.zones and not any_seat:
+        if rules.zones and not request.any_seat:
             whose = policies.whose_zones(tables, actor_id, user_id, want.space_id)
             closed = policies.closed_zones(tables, whose, want.space_id)
             if (breach := seat_breach(tables, context, closed, want, want.seat_id, held)) is not None:
                 return breach
-    breach = personal_limits.first_breach(tables, context, actor_id, user_id, want, held, beside)
+    breach = personal_limits.first_breach(
+        tables, context, actor_id, user_id, want, held, request.pending_items
+    )
     return breach if breach is not None or payer is None else payer.breach(want.seat_id)
 
 

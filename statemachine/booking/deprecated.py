@@ -59,7 +59,7 @@ def check_booking_policy(
     actor_id: str,
     want: BookSeat,
     leaving: Booking | None = None,
-    beside: Sequence[BookSeat] = (),
+    pending_items: Sequence[BookSeat] = (),
     for_user_id: str = "",
     *,
     any_seat: bool = False,
@@ -69,7 +69,7 @@ def check_booking_policy(
     The returned limit gives the time when the breach expires, or the earliest start that would comply.
 
     `leaving` is the booking being replaced, which does not count; the place is then for that booking's user, and what that booking
-    already covered is not rechecked. `beside` are the other places that the same command books.
+    already covered is not rechecked. `pending_items` are the other places that the same command books.
     """
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     own = tables.accounts.own_limits.get(user_id)
@@ -97,7 +97,7 @@ def check_booking_policy(
     longest = min(filter(None, most), default=minutes)
     if minutes > longest and (had is None or end_cell - start_cell > had.end_cell - had.start_cell):
         return "too-long", Limit(longest)
-    others = [range_of(each) for each in beside if each.space_id == want.space_id]
+    others = [range_of(each) for each in pending_items if each.space_id == want.space_id]
     if policy.live_bookings and had is None:
         ahead = _ahead(tables, user_id)
         ends = sorted([each.end_cell for each in ahead if each.space_id == want.space_id])
@@ -123,7 +123,7 @@ def check_booking_policy(
         if ends := [end for start, end in places if start < end_cell and start_cell < end]:
             return "seated-elsewhere", Limit(1, next_cell=max(ends))
     return (
-        _seated_in_another_space(tables, user_id, want, leaving, beside)
+        _seated_in_another_space(tables, user_id, want, leaving, pending_items)
         or _too_close(tables, policy, user_id, want, leaving, others)
         or _too_much(tables, policy, user_id, want, leaving, others)
     )
@@ -146,7 +146,7 @@ def _too_early_or_late(
 
 
 def _seated_in_another_space(
-    tables: Tables, user_id: str, want: BookSeat, leaving: Booking | None, beside: Sequence[BookSeat]
+    tables: Tables, user_id: str, want: BookSeat, leaving: Booking | None, pending_items: Sequence[BookSeat]
 ) -> Breach | None:
     """Whether the user sits in another space meanwhile, and one of the two wants them to sit nowhere else."""
     exclusive = tables.spaces.exclusive
@@ -155,7 +155,7 @@ def _seated_in_another_space(
     start_cell, end_cell = range_of(want)
     mine = bookings_of(tables, user_id, start_cell, end_cell, leaving)
     places = [(each.space_id, each.start_cell, each.end_cell) for each in mine]
-    places += [(each.space_id, *range_of(each)) for each in beside]
+    places += [(each.space_id, *range_of(each)) for each in pending_items]
     ends = [
         end
         for space_id, start, end in places

@@ -26,7 +26,7 @@ def alternatives_to(
     for_user_id: str = "",
     *,
     leaving: Booking | None = None,
-    beside: Sequence[BookSeat] = (),
+    pending_items: Sequence[BookSeat] = (),
 ) -> tuple[Alternative, ...]:
     """What to offer instead of a place that `decide` allowed, but that is not free. Once the entry's budget is spent, there are fewer."""
     spaces = tables.spaces
@@ -36,7 +36,7 @@ def alternatives_to(
     if tables.version < policies.DECISION_VERSION:
         return deprecated.free_places(tables, whose, want)
     closed = policies.closed_zones(tables, whose, want.space_id)
-    payer = payer_for(tables, context, actor_id, for_user_id or actor_id, want, beside=beside)
+    payer = payer_for(tables, context, actor_id, for_user_id or actor_id, want, pending_items=pending_items)
     is_room = spaces.is_room(want.space_id, want.seat_id)
 
     def may(seat_id: str, start_cell: int) -> bool:
@@ -52,11 +52,12 @@ def alternatives_to(
             return False
         context.work += DECISION_WORK
         other = replace(want, seat_id=seat_id, start_cell=start_cell)
-        if is_room and any(_overlap(other, each) for each in beside):  # `decide` would not look at the gap
+        if is_room and any(
+            _overlap(other, each) for each in pending_items
+        ):  # `decide` would not look at the gap
             return False
-        return not decision.decide(
-            tables, context, actor_id, other, for_user_id, leaving=leaving, beside=beside
-        )
+        request = decision.Request(actor_id, other, for_user_id, leaving=leaving, pending_items=pending_items)
+        return not decision.decide(tables, context, request)
 
     return find_alternatives(tables.occupancy, want, tables.now_ms, may, MAX_ALTERNATIVES_TRIED)
 

@@ -48,8 +48,21 @@ class Change:
     """A wanted place, compared with what its user holds."""
 
     __slots__ = (
-        "actor_id", "approved", "beside", "context", "end", "gained", "had", "leaving_id", "policy", "room", "start", "tables", "used",
-        "user_id", "want",
+        "actor_id",
+        "approved",
+        "context",
+        "end",
+        "gained",
+        "had",
+        "leaving_id",
+        "pending_items",
+        "policy",
+        "room",
+        "start",
+        "tables",
+        "used",
+        "user_id",
+        "want",
     )  # fmt: skip
 
     def __init__(
@@ -61,16 +74,16 @@ class Change:
         policy: Policy,
         want: BookSeat,
         leaving: Booking | None = None,
-        beside: Sequence[BookSeat] = (),
+        pending_items: Sequence[BookSeat] = (),
     ) -> None:
         self.tables, self.context, self.actor_id, self.user_id = tables, context, actor_id, user_id
         self.policy, self.want = policy, want
         self.room = tables.spaces.is_room(want.space_id, want.seat_id)
         self.approved = tables.requests.approved_of(user_id)
         self.used = tables.bookings.partly_used(user_id, want.space_id)
-        self.beside: list[Place] = []
-        for each in self.alike(beside) if beside else ():
-            self.beside.append((each.booking_id, each.space_id, *range_of(each)))
+        self.pending_items: list[Place] = []
+        for each in self.alike(pending_items) if pending_items else ():
+            self.pending_items.append((each.booking_id, each.space_id, *range_of(each)))
         self.start, self.end = start, end = range_of(want)
         self.leaving_id = "" if leaving is None else leaving.id
         self.had = had = leaving if leaving is not None and leaving.space_id == want.space_id else None
@@ -94,7 +107,7 @@ class Change:
 
     def other_places(self, first: int, last: int, *, used: bool = False) -> list[Place]:
         """What else the user holds that touches a range, in any space. `used`: and what they used of cancelled bookings in this space."""
-        places = self.beside.copy()
+        places = self.pending_items.copy()
         for each in self.alike(bookings_of(self.tables, self.user_id, first, last)):
             places.append((each.id, each.space_id, each.start_cell, each.end_cell))
         for booking_id, place in self.approved.items():
@@ -145,7 +158,7 @@ class Change:
         others += tables.archive.used_cells(
             user_id, rooms_key(space_id) if self.room else space_id, first, last
         )
-        for _, at, start, end in self.beside:
+        for _, at, start, end in self.pending_items:
             if at == space_id and first <= start < last:
                 others += end - start
         for each in self.used:
@@ -173,14 +186,14 @@ def first_breach(
     user_id: str,
     want: BookSeat,
     leaving: Booking | None,
-    beside: Sequence[BookSeat],
+    pending_items: Sequence[BookSeat],
 ) -> Breach | None:
     """The first limit that a valid place would break. Its `Limit` says when the breach expires, or the earliest start that complies."""
     policy = policy_for(tables, user_id, want.space_id, want.seat_id) or NO_POLICY
     if policy == NO_POLICY and not tables.spaces.exclusive and user_id not in tables.accounts.own_limits:
         return None
-    change = Change(tables, context, actor_id, user_id, policy, want, leaving, beside)
-    context.work += lookup_work(tables, policy, user_id, want) + len(beside) // 2
+    change = Change(tables, context, actor_id, user_id, policy, want, leaving, pending_items)
+    context.work += lookup_work(tables, policy, user_id, want) + len(pending_items) // 2
     context.work += (len(change.approved) + len(change.used)) * 2
     if not change.gained and change.had is not None and change.had.start_cell == change.start:
         return None
@@ -237,7 +250,7 @@ def _too_many_live(change: Change) -> Breach | None:
     now_cell = change.context.now_ms // CELL_MS
     alike = change.alike(ahead)
     ends = sorted([each.end_cell for each in alike if each.space_id == space_id and each.end_cell > now_cell])
-    beyond = len(ends) + [each[1] for each in change.beside].count(space_id) - limit
+    beyond = len(ends) + [each[1] for each in change.pending_items].count(space_id) - limit
     if beyond < 0:
         return None
     # As many have to end, and one more.

@@ -56,7 +56,7 @@ def could_have(state, waiter, seat_id):
         and not (declined and answer_due_ms(state, waiter.user_id, waiter.user_id, want))
         and placement.would_take(state, waiter, seat_id)
         and not (standing and standing.blocked_at_ms)
-        and decision.decide(state, context, waiter.user_id, want) is None
+        and decision.decide(state, context, decision.Request(waiter.user_id, want)) is None
         and placement.is_free(state, want)
     )
 

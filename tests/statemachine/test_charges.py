@@ -112,7 +112,8 @@ def test_charges_depend_neither_on_caches_nor_on_reads_nor_on_a_restore():
     reader = restore(state.freeze().chunks())
     for hour in range(40):
         want = office.want(f"new{hour}", 2, cell(70, hour))
-        assert decision.decide(reader, ApplyContext(0, office.now_ms), REGULAR, want) is None
+        request = decision.Request(REGULAR, want)
+        assert decision.decide(reader, ApplyContext(0, office.now_ms), request) is None
         members = (state, reader, restore(state.freeze().chunks())) if hour % 8 == 0 else (state, reader)
         payload = encode_batch(office.now_ms, [office.envelope_of(want, REGULAR)])
         applied, *others = (member.apply(member.index + 1, payload) for member in members)

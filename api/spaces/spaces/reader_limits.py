@@ -95,10 +95,8 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
         return trial_place(state, space, start_cell + first * space.slot_cells, slots)
 
     def decide(first: int, slots: int) -> decision.Denial | None:
-        return (
-            decision.decide(state, context, reader_id, place(first, slots), begun=True, any_seat=True)
-            or no_pass
-        )
+        request = decision.Request(reader_id, place(first, slots), begun=True, any_seat=True)
+        return decision.decide(state, context, request) or no_pass
 
     def decide_room(first: int, slots: int) -> decision.Denial | None:
         """The limits alone: `decide` would add the gap of this one room."""

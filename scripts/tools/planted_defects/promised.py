@@ -165,7 +165,7 @@ def baskets_in_part(patch: pytest.MonkeyPatch) -> None:
         tables: Tables, entry: ApplyContext, user_id: str, items: tuple[BookSeat, ...], for_user_id: str = ""
     ) -> Outcome:
         first = items[0]
-        allowed = decision.decide(tables, entry, user_id, first) is None
+        allowed = decision.decide(tables, entry, decision.Request(user_id, first)) is None
         if len(items) > 1 and allowed and not for_user_id and claim(tables, first):
             confirm(tables, entry, user_id, first)
             rest = as_it_is(tables, entry, user_id, items[1:])

@@ -54,10 +54,11 @@ def book_all(
 ) -> Outcome:
     """Take all places, or none and say why. `for_user_id`: whose they will be, if not the user's."""
     trial = Transaction(tables, context)
-    denials = [
-        decision.decide(tables, context, user_id, item, for_user_id, beside=items[:place], trial=trial)
+    requests = [
+        decision.Request(user_id, item, for_user_id, pending_items=items[:place], trial=trial)
         for place, item in enumerate(items)
     ]
+    denials = [decision.decide(tables, context, request) for request in requests]
     faults = [each[0] if each is not None and each[1] is None else None for each in denials]
     for code in RESOLVE_AGAIN:
         if code in faults:
@@ -75,7 +76,9 @@ def book_all(
         for place, item in enumerate(items):
             if not claimed[place]:
                 others = items[:place] + items[place + 1 :]
-                alternatives = alternatives_to(tables, context, user_id, item, for_user_id, beside=others)
+                alternatives = alternatives_to(
+                    tables, context, user_id, item, for_user_id, pending_items=others
+                )
                 results[place] = ItemResult(conflict_reason(tables, item), None, alternatives)
         for item, has in zip(items, claimed, strict=True):
             if has:

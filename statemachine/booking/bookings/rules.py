@@ -32,7 +32,8 @@ def book_seat(
 ) -> Outcome:
     """Book a seat for the session's user or another; `begun` allows a slot that has begun. `State` has validated the session."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
-    denial = decision.decide(tables, context, user_id, command, for_user_id, begun=begun)
+    request = decision.Request(user_id, command, for_user_id, begun=begun)
+    denial = decision.decide(tables, context, request)
     if denial is not None:
         return context.refuse(denial[0], details=denial[1])
     if not claim(tables, command):

@@ -64,7 +64,8 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     standing = tables.accounts.standings.get(user_id)
     if standing is not None and standing.blocked_at_ms and not policies.covers(before, want):
         return context.refuse("person-blocked")
-    denial = decision.decide(tables, context, actor_id, want, leaving=before)
+    request = decision.Request(actor_id, want, leaving=before)
+    denial = decision.decide(tables, context, request)
     if denial is not None:
         return context.refuse(denial[0], details=denial[1])
     if (conflict := _conflict(tables, before, place)) is not None:

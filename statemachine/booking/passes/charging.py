@@ -25,9 +25,9 @@ TRIAL_WORK = 15
 
 
 class Payer:
-    """Whether one user can pay for one time, seat by seat. The arguments are those of `decision.decide`.
+    """Whether one user can pay for one time, seat by seat. The arguments are those of `decision.Request`.
 
-    An answer is kept, so make a new one after anything was booked. `beside` may be a trial transaction that has paid for
+    An answer is kept, so make a new one after anything was booked. `pending_items` may be a trial transaction that has paid for
     the earlier places of a basket; it then pays for this one too, so ask about one seat only.
     """
 
@@ -39,12 +39,14 @@ class Payer:
         user_id: str,
         want: BookSeat,
         leaving: Booking | None = None,
-        beside: Sequence[BookSeat] | Transaction = (),
+        pending_items: Sequence[BookSeat] | Transaction = (),
     ) -> None:
         self._tables, self._context, self._actor_id, self._user_id = tables, context, actor_id, user_id
         self._want, self._leaving = want, leaving
-        self._trial = beside if isinstance(beside, Transaction) else None
-        self._beside: Sequence[BookSeat] = () if isinstance(beside, Transaction) else beside
+        self._trial = pending_items if isinstance(pending_items, Transaction) else None
+        self._pending_items: Sequence[BookSeat] = (
+            () if isinstance(pending_items, Transaction) else pending_items
+        )
         self.tariff = Tariff(tables, user_id, want.space_id)
         self._known: dict[object, Breach | None] = {}
 
@@ -71,11 +73,11 @@ class Payer:
         return first
 
     def try_to_pay(self, trial: Transaction, seat_id: str) -> Shortfall | None:
-        """Pay for the seat in a transaction, after the places that are booked beside it."""
+        """Pay for the seat in a transaction, after the pending items."""
         tables, user_id, leaving, was = self._tables, self._user_id, self._leaving, self._want
         want = BookSeat(was.booking_id, was.space_id, seat_id, was.start_cell, was.slots, was.grid)
-        self._context.work += TRIAL_WORK * (1 + len(self._beside))
-        for each in self._beside:
+        self._context.work += TRIAL_WORK * (1 + len(self._pending_items))
+        for each in self._pending_items:
             trial.settle("", user_id, _price(tables, user_id, each))
         if leaving is None:
             return trial.settle("", user_id, prices.price(self.tariff.unit_of(seat_id), want))
@@ -93,12 +95,12 @@ def payer_for(
     user_id: str,
     want: BookSeat,
     leaving: Booking | None = None,
-    beside: Sequence[BookSeat] | Transaction = (),
+    pending_items: Sequence[BookSeat] | Transaction = (),
 ) -> Payer | None:
     """None when the user needs no pass anywhere in the space."""
     if not prices.is_required_somewhere(tables, user_id, want.space_id):
         return None
-    return Payer(tables, context, actor_id, user_id, want, leaving, beside)
+    return Payer(tables, context, actor_id, user_id, want, leaving, pending_items)
 
 
 def breach_of(shortfall: Shortfall | None) -> Breach | None:

@@ -63,7 +63,7 @@ def move_breach(tables: Tables, booking: Booking, want: BookSeat) -> Breach | No
 
 
 def gap_breach(
-    tables: Tables, want: BookSeat, leaving: Booking | None, beside: Sequence[BookSeat]
+    tables: Tables, want: BookSeat, leaving: Booking | None, pending_items: Sequence[BookSeat]
 ) -> Breach | None:
     """Whether the time that a booking gains comes too close to another booking of the room. An overlap is left to occupancy."""
     gap = gap_cells(tables, want.space_id, want.seat_id)
@@ -82,7 +82,7 @@ def gap_breach(
         if held is not None and (held.space_id, held.seat_id) == seat:
             own |= bits(held.start_cell, held.end_cell)
     others = cells_between(days, first, last) & ~own
-    for each in beside:
+    for each in pending_items:
         if (each.space_id, each.seat_id) == seat:
             others |= bits(*range_of(each))
     gained = bits(start, end) & ~own

@@ -147,7 +147,8 @@ def _book_item(
     tables: Tables, context: ApplyContext, user_id: str, item: BookSeat, for_user_id: str
 ) -> ItemResult:
     """Take one place if it is to be had; what became of it."""
-    denial = decision.decide(tables, context, user_id, item, for_user_id)
+    request = decision.Request(user_id, item, for_user_id)
+    denial = decision.decide(tables, context, request)
     if denial is not None:
         return beyond(tables, denial)
     if not claim(tables, item):
@@ -164,7 +165,8 @@ def _with_alternatives(
     if result.code not in ("seat-taken", "out-of-service"):
         return result
     staying = result.booking  # of a move
-    if staying is None and decision.decide(tables, context, user_id, item, for_user_id, any_seat=True):
+    request = decision.Request(user_id, item, for_user_id, any_seat=True)
+    if staying is None and decision.decide(tables, context, request):
         return result
     found = alternatives_to(tables, context, user_id, item, for_user_id, leaving=staying)
     return ItemResult(result.code, staying, found)

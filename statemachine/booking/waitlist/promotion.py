@@ -116,9 +116,8 @@ def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, liste
     if verdict is None or tables.spaces.is_room(waiter.want.space_id, listed_seat_id):
         want = waiter.want
         context.work += VERDICT_WORK + len(want.grid.windows) // 4
-        denial = decision.decide(
-            tables, context, waiter.user_id, with_seat(want, listed_seat_id), any_seat=True
-        )
+        request = decision.Request(waiter.user_id, with_seat(want, listed_seat_id), any_seat=True)
+        denial = decision.decide(tables, context, request)
         if denial is None or denial[1] is not None:
             closed = policies.closed_zones(tables, waiter.user_id, want.space_id)
             verdict = Verdict(True, closed, None if denial is None else denial[1])

@@ -87,9 +87,10 @@ def join_waitlist(
     if fault is not None:
         return context.refuse(fault)
     seat_id = want.seat_id or tables.spaces.some_desk(tables.spaces.by_id[want.space_id])
-    denial = decision.decide(
-        tables, context, user_id, with_seat(want, seat_id), any_seat=not want.seat_id, asker_id=actor_id
+    request = decision.Request(
+        user_id, with_seat(want, seat_id), any_seat=not want.seat_id, asker_id=actor_id
     )
+    denial = decision.decide(tables, context, request)
     if denial is not None:
         code, limit = denial
         if limit is None or code in _NEVER or (code == "reserved" and not limit.until_ms):

@@ -297,7 +297,8 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
         if _is_there(tables, item):
             words.append(UNCHANGED)
             continue
-        denial = decision.decide(tables, context, "", want, item.user_id or GUEST, exempt=True)
+        request = decision.Request("", want, item.user_id or GUEST, exempt=True)
+        denial = decision.decide(tables, context, request)
         fault = _validate_person(tables, item) if denial is None else denial[0]
         if fault in baskets.RESOLVE_AGAIN:
             return fault
