@@ -198,7 +198,7 @@ async def _name_people(
 ) -> web.Response:
     own_id = context.identity().user_id
 
-    def make(state: State) -> SetDeputies | Follow | None:
+    def build_command(state: State) -> SetDeputies | Follow | None:
         ids = []
         for number, login in enumerate(body.logins):
             try:
@@ -213,7 +213,7 @@ async def _name_people(
             ids.append(user.id)
         return command(tuple(ids))
 
-    outcome = await execute_resolved(context, body, make, "user-not-found")
+    outcome = await execute_resolved(context, body, build_command, "user-not-found")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return empty_answer(outcome.index)

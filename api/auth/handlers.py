@@ -83,29 +83,31 @@ async def submit(
     return outcome
 
 
-async def _made(context: RequestContext, make: Callable[[State], Command | None], nothing: str) -> Command:
-    """The command that `make` builds from the state. Raises `Refusal`."""
+async def _resolve(
+    context: RequestContext, build_command: Callable[[State], Command | None], missing_code: str
+) -> Command:
+    """Build the command, from an up-to-date state if this node's lacks something. Raises `Refusal`."""
     replica = context.services.replica
-    command = make(replica.state)
+    command = build_command(replica.state)
     if command is None:
         # This node may lag behind the one where it was made: only a linearizable look can deny it.
         await replica.read_index(context.remaining_seconds())
         context.index = replica.applied_index
-        command = make(replica.state)
+        command = build_command(replica.state)
     if command is None:
-        raise Refusal(nothing)
+        raise Refusal(missing_code)
     return command
 
 
 async def execute_resolved(
-    context: RequestContext, body: Body, make: Callable[[State], Command | None], nothing: str
+    context: RequestContext, body: Body, build_command: Callable[[State], Command | None], missing_code: str
 ) -> Outcome:
-    """Execute the command that `make` builds from the state, and build it again if that state changes. Returns a refused outcome, too.
+    """Build a command from the state and execute it; build it again if that state has changed. Returns a refused outcome, too.
 
-    `make` answers None when something that the request names is not there; `nothing` is the refusal then. When `make` refuses, as for a
-    local time that the clocks of the space do not show, a request with a key is put to the log all the same, as a command that cannot
-    be carried out: it may be the repetition of one that was, before the space was moved to another zone or through a node with
-    another version of the time zone database, and then it gets the first answer again.
+    `build_command` returns None when something that the request names does not exist; the error is then `missing_code`. If it raises,
+    as for a local time that the space's clocks skip, a request with a key still goes to the log, as a command that cannot succeed. It
+    may be a retry of one that did succeed, before the space changed its time zone or on a node with other time zone data, and must then
+    get its first response again.
     """
     identity = context.identity()
     key = context.idempotency_key()
@@ -113,7 +115,7 @@ async def execute_resolved(
     for _ in range(MAX_RESOLUTIONS):
         refusal: Refusal | None = None
         try:
-            command = await _made(context, make, nothing)
+            command = await _resolve(context, build_command, missing_code)
         except Refusal as error:
             if key is None:
                 raise

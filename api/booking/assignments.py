@@ -104,7 +104,7 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
         raise Refusal("invalid-body", errors=[("/weekdays", "none of them lies between `from` and `until`")])
     replica = context.services.replica
 
-    def make(state: State) -> AssignSeat | None:
+    def build_command(state: State) -> AssignSeat | None:
         space = state.spaces.by_id.get(context.request.match_info["space_id"])
         if space is None:
             return None
@@ -112,8 +112,8 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
         new = NewAssignment(uuid7(replica.now_ms()), space.id, seat_id, body.user_id, first, last, weekdays)
         return AssignSeat(new, space.revision, offsets_of(zone_of(space.timezone)), consent_of(body))
 
-    outcome = await execute_resolved(context, body, make, "not-found")
-    if outcome.code == "affected-changed" and (command := make(state := replica.state)) is not None:
+    outcome = await execute_resolved(context, body, build_command, "not-found")
+    if outcome.code == "affected-changed" and (command := build_command(state := replica.state)) is not None:
         now = ApplyContext(0, state.now_ms)
         raise affected_refusal(state, bookings_in_the_way(state, now, command.new, command.offsets))
     if not outcome.ok:

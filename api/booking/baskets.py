@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Annotated
 
 from aiohttp import web
@@ -10,7 +9,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import execute_resolved, refusal_of
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookings.resolve import WishBody, booking_command, starter
+from deskraft.api.booking.bookings.resolve import StartTime, WishBody, booking_command, parse_start
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.responses import json_answer
@@ -19,7 +18,6 @@ from deskraft.api.core.serializers import booking_view
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS
-from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BasketView
 
@@ -47,12 +45,12 @@ CALLS = Routes()
     },
 )
 async def create(context: RequestContext, body: BasketBody) -> web.Response:
-    starters = [
-        starter(item.starts_at, item.date, item.time, f"/items/{number}")
+    starts = [
+        parse_start(item.starts_at, item.date, item.time, f"/items/{number}")
         for number, item in enumerate(body.items)
     ]
     outcome = await execute_resolved(
-        context, body, lambda state: _together(context, state, body, starters), "unknown-space"
+        context, body, lambda state: _together(context, state, body, starts), "unknown-space"
     )
     if not outcome.ok:
         raise refusal_of(context, outcome)
@@ -64,12 +62,12 @@ async def create(context: RequestContext, body: BasketBody) -> web.Response:
 
 
 def _together(
-    context: RequestContext, state: State, body: BasketBody, starters: list[Callable[[Space], int]]
+    context: RequestContext, state: State, body: BasketBody, starts: list[StartTime]
 ) -> BookTogether | None:
     commands: list[BookSeat] = []
-    for item, start_of in zip(body.items, starters, strict=True):
+    for item, start in zip(body.items, starts, strict=True):
         space = state.spaces.by_id.get(item.space_id)
         if space is None:
             return None
-        commands.append(booking_command(context, space, item.seat_id, start_of(space), item.slots))
+        commands.append(booking_command(context, space, item.seat_id, start.cell_in(space), item.slots))
     return BookTogether(tuple(commands))

@@ -11,7 +11,7 @@ from msgspec import Meta
 from deskraft.api.auth.booking_lookup import visible_booking
 from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, starter
+from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, parse_start
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_answer
 from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, week_of, zone_of
@@ -71,16 +71,16 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
     if body == MoveBody():
         raise Refusal("invalid-body", errors=[("", "says nothing that would change")])
     stays = body.date is None and body.time is None and body.starts_at is None
-    start_of = None if stays else starter(body.starts_at, body.date, body.time)
+    start = None if stays else parse_start(body.starts_at, body.date, body.time)
     expected = context.if_match()
 
-    def make(state: State) -> MoveBooking | None:
+    def build_command(state: State) -> MoveBooking | None:
         booking = state.bookings.by_id.get(booking_id)
         space = None if booking is None else state.spaces.by_id.get(booking.space_id)
         if booking is None or space is None:
             return None
         seat_id = body.seat_id or booking.seat_id
-        start_cell = booking.start_cell if start_of is None else start_of(space)
+        start_cell = booking.start_cell if start is None else start.cell_in(space)
         length = booking.end_cell - booking.start_cell
         if start_cell == booking.start_cell and body.slots in (None, length / space.slot_cells):
             want = at_its_time(booking, seat_id, space.revision, week_of(space, booking.start_cell))
@@ -91,7 +91,7 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
         return MoveBooking(expected or booking.revision, want)
 
     try:
-        outcome = await execute_resolved(context, body, make, "booking-not-found")
+        outcome = await execute_resolved(context, body, build_command, "booking-not-found")
     except Refusal as refusal:
         replica = context.services.replica
         if refusal.code != "booking-not-found" or not replica.state.archive.mark.rows:

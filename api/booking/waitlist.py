@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Annotated, Literal
 
 from aiohttp import web
@@ -11,7 +10,13 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
-from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, booking_command, starter
+from deskraft.api.booking.bookings.resolve import (
+    LocalDate,
+    LocalTime,
+    StartTime,
+    booking_command,
+    parse_start,
+)
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, FOR_OTHERS_PROBLEMS, OF_PERSON
 from deskraft.api.booking.bookings.schemas import OtherUser
 from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
@@ -27,7 +32,6 @@ from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.waitlist.fitting import fitted, is_fit
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist, WaitlistEntry
 from deskraft.statemachine.booking.waitlist.rules import position_of
-from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
 from deskraft.statemachine.state import State
@@ -78,9 +82,9 @@ async def join(context: RequestContext, body: JoinBody) -> web.Response:
     if body.seat_id is not None and (body.attributes or body.fields):
         pointer = "/attributes" if body.attributes else "/fields"
         raise Refusal("invalid-body", errors=[(pointer, "stands beside seat_id")])
-    start_of = starter(body.starts_at, body.date, body.time)
+    start = parse_start(body.starts_at, body.date, body.time)
     outcome = await execute_resolved(
-        context, body, lambda state: _joining(context, state, body, start_of), "unknown-space"
+        context, body, lambda state: _joining(context, state, body, start), "unknown-space"
     )
     if not outcome.ok:
         raise refusal_of(context, outcome)
@@ -91,13 +95,11 @@ async def join(context: RequestContext, body: JoinBody) -> web.Response:
     return json_answer(view, outcome.index, status=201, extra=extra)
 
 
-def _joining(
-    context: RequestContext, state: State, body: JoinBody, start_of: Callable[[Space], int]
-) -> JoinWaitlist | None:
+def _joining(context: RequestContext, state: State, body: JoinBody, start: StartTime) -> JoinWaitlist | None:
     space = state.spaces.by_id.get(body.space_id)
     if space is None:
         return None
-    want = booking_command(context, space, body.seat_id or "", start_of(space), body.slots)
+    want = booking_command(context, space, body.seat_id or "", start.cell_in(space), body.slots)
     attributes = tuple(sorted(set(body.attributes)))
     try:
         conditions = conditions_of(state.spaces.rules.get(space.id), body.fields)

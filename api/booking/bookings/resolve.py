@@ -7,9 +7,8 @@ have changed since, and it is found again.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from datetime import date, datetime, time
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 from msgspec import Meta
 
@@ -60,7 +59,7 @@ def parse_time(text: str) -> time | None:
     return at if at.tzinfo is None else None
 
 
-def local_of(day_text: str, at_text: str, pointer: str = "") -> tuple[date, time]:
+def parse_local_time(day_text: str, at_text: str, pointer: str = "") -> tuple[date, time]:
     """A local date and time. Raises `Refusal` with pointers below `pointer`."""
     day, at = parse_date(day_text), parse_time(at_text)
     errors = []
@@ -75,28 +74,40 @@ def local_of(day_text: str, at_text: str, pointer: str = "") -> tuple[date, time
     return day, at
 
 
-def starter(
-    starts_at: datetime | None, day: str | None, at: str | None, pointer: str = ""
-) -> Callable[[Space], int]:
-    """A function that finds a request's start cell in a space. Raises `Refusal` for errors that do not depend on the space."""
+class StartTime(NamedTuple):
+    """When a request starts: a cell, or a local date and time, whose cell depends on the space's time zone."""
+
+    value: int | tuple[date, time]
+    pointer: str  # of the object in the body that names it
+
+    def cell_in(self, space: Space) -> int:
+        """The first cell. Raises `Refusal` for a local time that is skipped, repeated or off the grid."""
+        if isinstance(self.value, int):
+            return self.value
+        try:
+            return cell_of_local(space, *self.value)
+        except Refusal as refusal:
+            raise _with_error_pointer(refusal, self.pointer) from None
+
+
+def parse_start(starts_at: datetime | None, day: str | None, at: str | None, pointer: str = "") -> StartTime:
+    """The start that a body names. Raises `Refusal` for errors that do not depend on the space."""
     if starts_at is not None:
         if day is not None or at is not None:
             raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "stands beside date and time")])
-        cell = pointed(pointer, lambda: cell_of_instant(starts_at))
-        return lambda _: cell
+        try:
+            return StartTime(cell_of_instant(starts_at), pointer)
+        except Refusal as refusal:
+            raise _with_error_pointer(refusal, pointer) from None
     if day is None or at is None:
         raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "or date and time are missing")])
-    local_day, local_time = local_of(day, at, pointer)
-    return lambda space: pointed(pointer, lambda: cell_of_local(space, local_day, local_time))
+    return StartTime(parse_local_time(day, at, pointer), pointer)
 
 
-def pointed(pointer: str, work: Callable[[], int]) -> int:
-    """Do `work`; the pointers of a refusal get `pointer` in front."""
-    try:
-        return work()
-    except Refusal as refusal:
-        errors = [(pointer + each, detail) for each, detail in refusal.errors]
-        raise Refusal(refusal.code, refusal.detail, errors=errors, members=refusal.members) from None
+def _with_error_pointer(refusal: Refusal, pointer: str) -> Refusal:
+    """The same error, with `pointer` before each of its pointers."""
+    errors = [(pointer + field, detail) for field, detail in refusal.errors]
+    return Refusal(refusal.code, refusal.detail, errors=errors, members=refusal.members)
 
 
 def booking_command(

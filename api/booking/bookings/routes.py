@@ -1,6 +1,6 @@
 """Creates, cancels and reads the caller's bookings under the versioned paths.
 
-`reserve`, `give_back` and `page_of_bookings` are shared with the short aliases (`short_routes.py`).
+The short aliases (`short_routes.py`) share the functions here that are not handlers.
 
 Errors visible in the body alone (an instant off the cell grid) are refused here. Everything that depends on the state is decided on
 apply, so that a retry gets the original outcome.
@@ -46,10 +46,9 @@ from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
-from deskraft.statemachine.booking.rooms.model import BookRoom
+from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS, CELLS_PER_DAY
-from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.bookings import BookingsView, BookingView
@@ -104,43 +103,39 @@ PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
 CALLS = Routes()
 
 
-async def reserve(
-    context: RequestContext,
-    body: ForWhomBody,
-    choose_space: Callable[[State], Space | None],
-    time_in: Callable[[State, Space], tuple[int, int]],
-    seat_id: str | Callable[[State, Space], str],
-    nowhere: str = "unknown-space",
-) -> web.Response:
-    """Book a seat: resolve the time against the rules of the space, and again when they have changed.
-
-    `time_in` finds the first cell and the number of slots; `nowhere` is the refusal when no space can be chosen.
-    """
-    guest = body.guest.name if body.guest is not None else ""
+def check_participants(context: RequestContext, body: ForWhomBody) -> Invitations | None:
+    """Check for whom a booking is, and return the invitations of its attendees. Raises `Refusal`."""
+    guest = _guest_name(body)
     if guest and body.user_id is not None:
         raise Refusal("invalid-body", errors=[("/guest", "stands beside user_id")])
-    invitations = None
-    if body.attendees:
-        organiser_id = "" if guest else body.user_id or context.identity().user_id
-        invitations = invitations_of(context, body.attendees, body.language, organiser_id)
+    if not body.attendees:
+        return None
+    organiser_id = "" if guest else body.user_id or context.identity().user_id
+    return invitations_of(context, body.attendees, body.language, organiser_id)
 
-    def make(state: State) -> BookSeat | BookFor | BookRoom | None:
-        space = choose_space(state)
-        if space is None:
-            return None
-        seat = seat_id if isinstance(seat_id, str) else seat_id(state, space)
-        want = booking_command(context, space, seat, *time_in(state, space))
-        if body.user_id is None and not (guest or body.note or body.subject or body.here or invitations):
-            return want
-        request = BookFor(body.user_id or "", guest, body.note, want, body.here, body.subject)
-        return request if invitations is None else BookRoom(request, invitations)
 
-    outcome = await execute_resolved(context, body, make, nowhere)
-    if outcome.ok:
-        assert isinstance(outcome.result, Booking)
-        location = ("Location", BOOKING_PATH + outcome.result.id)
-        return booking_answer(context, outcome, status=201, extra=(location,))
-    raise refusal_of(context, outcome)
+def with_details(
+    command: BookSeat, body: ForWhomBody, invitations: Invitations | None
+) -> BookSeat | BookFor | BookRoom:
+    """Wrap the command if the body says more than a seat and a time."""
+    guest = _guest_name(body)
+    if body.user_id is None and not (guest or body.note or body.subject or body.here or invitations):
+        return command
+    detailed = BookFor(body.user_id or "", guest, body.note, command, body.here, body.subject)
+    return detailed if invitations is None else BookRoom(detailed, invitations)
+
+
+def _guest_name(body: ForWhomBody) -> str:
+    return "" if body.guest is None else body.guest.name
+
+
+def created_response(context: RequestContext, outcome: Outcome) -> web.Response:
+    """201 with the new booking. Raises `Refusal` if the command was rejected."""
+    if not outcome.ok:
+        raise refusal_of(context, outcome)
+    assert isinstance(outcome.result, Booking)
+    location = ("Location", BOOKING_PATH + outcome.result.id)
+    return booking_answer(context, outcome, status=201, extra=(location,))
 
 
 async def give_back(context: RequestContext, body: Body, booking_id: str, reason: str = "") -> web.Response:
@@ -192,13 +187,17 @@ def booking_answer(
 async def create(context: RequestContext, body: BookingBody) -> web.Response:
     """Of two requests for the same seat, one wins; the other gets `seat-taken` with free `alternatives`."""
     start_cell = cell_of_instant(body.starts_at)
-    return await reserve(
-        context,
-        body,
-        lambda state: state.spaces.by_id.get(body.space_id),
-        lambda *_: (start_cell, body.slots),
-        body.seat_id,
-    )
+    invitations = check_participants(context, body)
+
+    def build_command(state: State) -> BookSeat | BookFor | BookRoom | None:
+        space = state.spaces.by_id.get(body.space_id)
+        if space is None:
+            return None
+        command = booking_command(context, space, body.seat_id, start_cell, body.slots)
+        return with_details(command, body, invitations)
+
+    outcome = await execute_resolved(context, body, build_command, "unknown-space")
+    return created_response(context, outcome)
 
 
 @CALLS.post(

@@ -6,12 +6,13 @@ book an hour that nobody meant.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from datetime import date, time
 
 from aiohttp import web
 
+from deskraft.api.auth.handlers import execute_resolved
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookings.resolve import local_of
+from deskraft.api.booking.bookings.resolve import booking_command, parse_local_time
 from deskraft.api.booking.bookings.routes import (
     ATTENDEE_PROBLEMS,
     BOOK_PROBLEMS,
@@ -19,9 +20,11 @@ from deskraft.api.booking.bookings.routes import (
     FOR_OTHERS_PROBLEMS,
     PAGE_PARAMETERS,
     ROLE,
+    check_participants,
+    created_response,
     give_back,
     page_of_bookings,
-    reserve,
+    with_details,
 )
 from deskraft.api.booking.bookings.schemas import BookBody, CancelBody
 from deskraft.api.core.hidden_zones import is_hidden
@@ -34,6 +37,7 @@ from deskraft.api.spaces.spaces.day_parts import slots_of_part
 from deskraft.api.spaces.spaces.lookup import seat_matches, space_named
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.policies import is_staff
+from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingsView, BookingView
@@ -63,45 +67,45 @@ async def book(context: RequestContext, body: BookBody) -> web.Response:
 
     `seat` and `space` are ids, or names in any case.
     """
-    nowhere = "unknown-seat" if body.space is None else "unknown-space"
     user_id = context.identity().user_id
+    day, at = _parse_date_and_time(body)
+    invitations = check_participants(context, body)
 
-    def seat_in(state: State, space: Space) -> str:
-        found = _seats(state, space, body.seat, user_id)
-        if len(found) > 1:
-            raise Refusal(
-                "invalid-body", errors=[("/seat", f"can mean several seats: {', '.join(found[:10])}")]
-            )
-        return found[0] if found else body.seat
+    def build_command(state: State) -> Command | None:
+        space = _space_of(state, body, user_id)
+        if space is None:
+            return None
+        seat_id = _seat_of(state, space, body.seat, user_id)
+        if body.part is None:
+            start_cell, slots = cell_of_local(space, day, at), body.slots
+        else:
+            rules, now_ms = state.spaces.rules.get(space.id), context.services.replica.now_ms()
+            running = _may_book_running_slot(state, space, body, user_id)
+            start_cell, slots = slots_of_part(space, rules, day, body.part, now_ms, running=running)
+        return with_details(booking_command(context, space, seat_id, start_cell, slots), body, invitations)
 
-    return await reserve(
-        context, body, lambda state: _space_of(state, body, user_id), _time(context, body), seat_in, nowhere
-    )
+    missing_code = "unknown-seat" if body.space is None else "unknown-space"
+    outcome = await execute_resolved(context, body, build_command, missing_code)
+    return created_response(context, outcome)
 
 
-def _time(context: RequestContext, body: BookBody) -> Callable[[State, Space], tuple[int, int]]:
-    """How to find the first cell and the number of slots. Raises `Refusal` for what is wrong whatever the space."""
-    part = body.part
-    if part is None:
+def _parse_date_and_time(body: BookBody) -> tuple[date, time]:
+    """The local date and time; midnight for a part of the day. Raises `Refusal` for errors that do not depend on the space."""
+    if body.part is None:
         if body.time is None:
             raise Refusal("invalid-body", errors=[("/time", "or part is missing")])
-        day, at = local_of(body.date, body.time)
-        return lambda _, space: (cell_of_local(space, day, at), body.slots)
+        return parse_local_time(body.date, body.time)
     for name in ("time", "slots"):
         if name in body.sent:
             raise Refusal("invalid-body", errors=[(f"/{name}", "stands beside part")])
-    day, _ = local_of(body.date, "00:00")
+    return parse_local_time(body.date, "00:00")
 
-    def slots(state: State, space: Space) -> tuple[int, int]:
-        actor_id = context.identity().user_id
-        for_another = body.guest is not None or body.user_id not in (None, actor_id)
-        running = body.here
-        if for_another:
-            running = actor_id in state.accounts.users and is_staff(state, actor_id, space.id)
-        rules, now_ms = state.spaces.rules.get(space.id), context.services.replica.now_ms()
-        return slots_of_part(space, rules, day, part, now_ms, running=running)
 
-    return slots
+def _may_book_running_slot(state: State, space: Space, body: BookBody, actor_id: str) -> bool:
+    """Users may if they are at the seat; for another person, only staff may."""
+    if body.guest is not None or body.user_id not in (None, actor_id):
+        return actor_id in state.accounts.users and is_staff(state, actor_id, space.id)
+    return body.here
 
 
 @CALLS.post(
@@ -116,6 +120,16 @@ def _time(context: RequestContext, body: BookBody) -> Callable[[State, Space], t
 async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
     """The same as `POST /api/v1/bookings/{booking_id}/cancel`, with the id in the body."""
     return await give_back(context, body, body.booking_id)
+
+
+def _seat_of(state: State, space: Space, typed: str, user_id: str) -> str:
+    """The id of the seat that the text means; the text itself if there is none. Raises `Refusal` if there are several."""
+    matches = _seats(state, space, typed, user_id)
+    if len(matches) > 1:
+        raise Refusal(
+            "invalid-body", errors=[("/seat", f"can mean several seats: {', '.join(matches[:10])}")]
+        )
+    return matches[0] if matches else typed
 
 
 def _seats(state: State, space: Space, typed: str, user_id: str) -> list[str]:

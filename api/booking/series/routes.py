@@ -19,7 +19,7 @@ from deskraft.api.booking.bookings.resolve import (
     LocalTime,
     WishBody,
     booking_command,
-    local_of,
+    parse_local_time,
     parse_time,
 )
 from deskraft.api.booking.bookings.routes import (
@@ -172,14 +172,14 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
     elif body.date is None or body.time is None:
         raise Refusal("invalid-body", errors=[("/starts_at", "or date and time are missing")])
     else:
-        local = local_of(body.date, body.time)
+        local = parse_local_time(body.date, body.time)
     found = Occurrences((), ())
     organiser_id = body.user_id or context.identity().user_id
     invitations = (
         invitations_of(context, body.attendees, body.language, organiser_id) if body.attendees else None
     )
 
-    def make(state: State) -> BookSeries | None:
+    def build_command(state: State) -> BookSeries | None:
         nonlocal found
         space = state.spaces.by_id.get(body.space_id)
         if space is None:
@@ -202,7 +202,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
             body.subject,
         )
 
-    outcome = await execute_resolved(context, body, make, "unknown-space")
+    outcome = await execute_resolved(context, body, build_command, "unknown-space")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     planned = outcome.result
@@ -345,7 +345,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
             "invalid-body", errors=[("/time", "must be a local time such as 10:00, without an offset")]
         )
 
-    def make(state: State) -> MoveSeries | None:
+    def build_command(state: State) -> MoveSeries | None:
         series = state.bookings.series.get(series_id)
         if series is None:
             return None
@@ -362,7 +362,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         return MoveSeries(series_id, tuple(_move_of(state, each, body, at) for each in left))
 
     try:
-        outcome = await execute_resolved(context, body, make, "series-not-found")
+        outcome = await execute_resolved(context, body, build_command, "series-not-found")
     except Refusal as refusal:
         replica = context.services.replica
         if refusal.code != "series-not-found" or not replica.state.archive.mark.rows:
@@ -419,7 +419,7 @@ async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Respon
         reason = f"must be a date such as 2026-12-01, and `last` no more than {MAX_DAYS_GIVEN_UP} days later"
         raise Refusal("invalid-body", errors=[(name, reason)])
 
-    def make(state: State) -> GiveUpDays:
+    def build_command(state: State) -> GiveUpDays:
         ranges = tuple(
             (
                 each.id,
@@ -430,7 +430,7 @@ async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Respon
         )
         return GiveUpDays(ranges, body.reason)
 
-    outcome = await execute_resolved(context, body, make, "unknown-space")
+    outcome = await execute_resolved(context, body, build_command, "unknown-space")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return _given_up(context, outcome)

@@ -113,13 +113,13 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
     except Refusal as refusal:
         made = refusal
 
-    def make(_: State) -> PutPicture:
+    def build_command(_: State) -> PutPicture:
         # Raised here, a refusal gives way to the first answer when the request is a retry whose parts are already discarded.
         if isinstance(made, Refusal):
             raise made
         return made
 
-    outcome = await execute_resolved(context, body, make, "unknown-space")
+    outcome = await execute_resolved(context, body, build_command, "unknown-space")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return empty_answer(outcome.index)
