@@ -150,7 +150,7 @@ async def test_the_operator_lets_an_administrator_in_once(
         ),
     ):
         await expect_problem(await log_in(node, wrong), 422, "wrong-factor")
-    monkeypatch.setattr("deskraft.offline.time", SimpleNamespace(time=lambda: now_ms / 1000))
+    monkeypatch.setattr("deskraft.offline.recovery_code.time", SimpleNamespace(time=lambda: now_ms / 1000))
     words = ["cluster", "recovery-code", "Alice", "--secret-file", str(file), "--json"]
     assert "it is missing" in CliRunner().invoke(main, words).output
     file.touch(0o600)

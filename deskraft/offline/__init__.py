@@ -1,0 +1,15 @@
+"""The commands that read and write members' files, one module for each.
+
+They replay logs with the server's code, so they cannot be part of the client; `console` adds them to the client's commands. They import
+the server inside their functions, so that other commands start quickly.
+"""
+
+from __future__ import annotations
+
+import click
+
+from deskraft.certs import certs
+from deskraft.offline import init, recover, recovery_code, restore, verify
+
+CLUSTER_COMMANDS = (verify.verify, restore.restore, recover.recover, recovery_code.recovery_code, certs)
+COMMANDS: dict[str, click.Command] = {"init": init.init}

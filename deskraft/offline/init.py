@@ -1,0 +1,140 @@
+"""`deskraft init`: creates a cluster's configuration, secret and recovery key."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, terminal
+from deskraft.offline.options import (
+    read_config,
+    read_recovery_key,
+    with_config,
+    with_recovery_key,
+)
+
+if TYPE_CHECKING:
+    from deskraft.node.config.cluster_file import Config
+    from deskraft.node.storage.backup_key import RecoveryKey
+
+
+@click.command()
+@with_config
+@with_recovery_key("Reuse this recovery key, for example after a restore.")
+@click.option("--another", is_flag=True, help="Add a second recovery key; each one opens later backups.")
+@click.option(
+    "--host", "hosts", metavar="HOST", multiple=True, help="Name or address of a member; give 3 or 5."
+)
+@click.option("--name", help="With --host: the name of the cluster. [default: desks]")
+@click.option("--public-url", metavar="URL", help="With --host: the cluster's public address.")
+@click.option(
+    "--registration",
+    type=click.Choice(["invitation", "domain", "closed", "open"]),
+    help="Who may register; written to cluster.yml. [default: open, with a warning]",
+)
+@click.option(
+    "--domain", "domains", metavar="DOMAIN", multiple=True, help="With --registration domain: a mail domain."
+)
+@context.everywhere
+def init(
+    config_path: Path,
+    key_path: Path | None,
+    another: bool,
+    hosts: tuple[str, ...],
+    name: str | None,
+    public_url: str | None,
+    registration: str | None,
+    domains: tuple[str, ...],
+) -> None:
+    """Prepare a cluster: its files, secret and recovery key.
+
+    With --host it first writes a commented cluster.yml for these hosts, their certificates and the administrator's
+    first password.
+
+    It creates the secret file if that is missing, and adds the backup key to it. The recovery key is printed once,
+    on standard output, and is not stored. No backup opens without it, so keep it in two places outside the cluster,
+    such as on paper and in a password manager.
+
+    \b
+    Examples:
+      deskraft init --host 10.0.0.1 --host 10.0.0.2 --host 10.0.0.3 --registration invitation
+      deskraft init
+      (umask 077; deskraft init > /media/stick/recovery.key)
+      deskraft init --identity recovery.key
+    """
+    from deskraft import scaffold
+    from deskraft.node.config.keyring import Keyring, SecretError
+    from deskraft.node.storage.backup_key import RecoveryKey
+
+    if (registration == "domain") != bool(domains):
+        raise click.UsageError("--registration domain and --domain need each other")
+    key = RecoveryKey.generate() if key_path is None else read_recovery_key(key_path)
+    if hosts:
+        scaffold.write(config_path, hosts, name or "desks", public_url, registration or "", domains)
+    elif name or public_url:
+        raise click.UsageError("--name and --public-url need --host")
+    config = read_config(config_path)
+    path = config.secret_file
+    try:
+        known = Keyring.load(path).backup_keys if path.exists() else ()
+        if known and not another:
+            context.fail(
+                f"{path} has the backup key of a recovery key already ({known[0].recipient}), and nothing was changed. "
+                "If that recovery key is lost, remove the backup-key line from the file and repeat; to add a second one, pass --another"
+            )
+        if any(each.line == key.backup_key.line for each in known):
+            context.fail(f"{path} has the backup key of this recovery key already")
+        if not hosts:
+            _choose_registration(config_path, config, registration, domains)
+        if key_path is None:
+            _show(key, config.cluster)  # before anything is written: what was not shown must not be relied on
+        if not path.exists():
+            Keyring.create(path)
+        Keyring.add_backup_key(path, key.backup_key)
+    except SecretError as error:
+        context.fail(str(error))
+    terminal.echo(
+        f"{path} is ready. Copy it to every member, readable only by the node's account (mode 0600). "
+        "For running members, then run: deskraft cluster reload",
+        err=True,
+    )
+    if registration is None and not (config.bootstrap and config.bootstrap.registration):
+        terminal.echo(
+            "Warning: on a new cluster anybody who reaches a node can register and book every seat. To prevent that, add "
+            f"`registration: invitation` to bootstrap in {config_path}, or run later: deskraft registration invitation",
+            err=True,
+        )
+
+
+def _choose_registration(
+    path: Path, config: Config, registration: str | None, domains: tuple[str, ...]
+) -> None:
+    from deskraft import scaffold
+
+    if registration is None:
+        return
+    chosen = config.bootstrap.registration if config.bootstrap else None
+    if chosen is None:
+        scaffold.write_registration(path, registration, domains)
+    elif (chosen.registration, set(chosen.domains)) != (registration, {each.lower() for each in domains}):
+        context.fail(
+            f"{path} has another bootstrap.registration already, and nothing was changed: edit it there"
+        )
+
+
+def _show(key: RecoveryKey, cluster: str) -> None:
+    """The key in age's own format on standard output, so that a redirection makes the file for `--identity`."""
+    recipient = str(key.backup_key.recipient)
+    context.show(
+        {"cluster": cluster, "recovery_key": key.text, "recipient": recipient},
+        f"# recovery key of the Deskraft cluster {cluster}\n# public key: {recipient}\n{key.text}",
+    )
+    sys.stdout.flush()
+    terminal.echo(
+        "\nThis is the recovery key. It is shown this once and kept nowhere: without it no backup can be opened.\n"
+        "Keep it in two places away from the members: on paper, in a password manager.",
+        err=True,
+    )

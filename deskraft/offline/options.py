@@ -1,0 +1,96 @@
+"""Options that several offline commands share, and the reading of the files that they name."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context
+from deskraft.client.cli.context import AnyCommand
+
+if TYPE_CHECKING:
+    from deskraft.node.config.cluster_file import Config
+    from deskraft.node.storage.backup_key import RecoveryKey
+
+_IDENTITY = "identity.json"
+
+with_config = click.option(
+    "--config",
+    "config_path",
+    type=click.Path(path_type=Path),
+    default=Path("cluster.yml"),
+    show_default=True,
+    help="The cluster's configuration file.",
+)
+
+
+def with_recovery_key(words: str) -> Callable[[AnyCommand], AnyCommand]:
+    """`--identity`: a file as `deskraft init` shows it, and as age takes it."""
+    return click.option(
+        "--identity",
+        "key_path",
+        metavar="KEYFILE",
+        type=click.Path(path_type=Path, dir_okay=False, allow_dash=True),
+        help=f"{words} With - it is read from standard input.",
+    )
+
+
+def read_recovery_key(path: Path) -> RecoveryKey:
+    from deskraft.node.storage.backup_key import RecoveryError, RecoveryKey
+
+    try:
+        data = sys.stdin.buffer.read() if str(path) == "-" else path.read_bytes()
+        return RecoveryKey.from_text(data.decode("utf-8", "replace"))
+    except OSError as error:
+        context.fail(f"{path}: {error.strerror}")
+    except RecoveryError as error:
+        context.fail(f"{path}: {error}")
+
+
+with_secret_file = click.option(
+    "--secret-file",
+    metavar="FILE",
+    type=click.Path(path_type=Path, dir_okay=False),
+    help="Without a recovery key: the secret file that the backup was made under. [default: that of --config]",
+)
+
+
+def key_for_backup(
+    path: Path, key_path: Path | None, secret_file: Path | None, config_path: Path
+) -> RecoveryKey | None:
+    """The key for a backup: the one named, or else one that the cluster's own secret file gives. Raises StorageError or OSError."""
+    from deskraft.node.storage.backup import UnprovedBackupError
+    from deskraft.node.storage.backup_secret import key_for
+
+    if key_path is not None:
+        if secret_file is not None:
+            raise click.UsageError("--identity and --secret-file exclude each other")
+        return read_recovery_key(key_path)
+    if secret_file is None:
+        own = read_config(config_path).secret_file if config_path.is_file() else None
+        return key_for(path, own) if own is not None and os.access(own, os.R_OK) else None
+    if (key := key_for(path, secret_file)) is None:
+        raise UnprovedBackupError(
+            f"{secret_file} does not open {path.name}: try the secret file that the cluster had then, or the recovery key (--identity)"
+        )
+    return key
+
+
+def read_config(path: Path) -> Config:
+    from deskraft.node.config.cluster_file import ConfigError, load_config
+
+    try:
+        return load_config(path)
+    except ConfigError as error:
+        context.fail(str(error))
+
+
+def data_directories(data_dir: Path) -> list[Path]:
+    if (data_dir / _IDENTITY).exists() or not data_dir.is_dir():
+        return [data_dir]
+    return sorted(file.parent for file in data_dir.glob(f"*/{_IDENTITY}")) or [data_dir]

@@ -1,0 +1,222 @@
+"""`deskraft cluster recover`: creates a new cluster from the files of surviving members."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import nullcontext
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, terminal
+from deskraft.offline.options import (
+    data_directories,
+    read_config,
+    with_config,
+)
+from deskraft.offline.verify import print_reports
+
+if TYPE_CHECKING:
+    from deskraft.node.config.cluster_file import Config
+    from deskraft.node.failed_steps import Position
+    from deskraft.node.storage.recovery import Survivor
+
+
+def _positions(_context: click.Context, _option: click.Parameter, names: tuple[str, ...]) -> set[Position]:
+    for name in names:
+        if not re.fullmatch(r"[0-9]{1,19}\.[0-9]{1,9}", name):
+            raise click.BadParameter(
+                f"{name!r} is not INDEX.POSITION, such as 4711.0: copy it from a node's last message"
+            )
+    return {(int(index), int(position)) for index, _, position in (name.partition(".") for name in names)}
+
+
+@click.command()
+@click.option(
+    "--from",
+    "data_dirs",
+    metavar="DIR",
+    type=click.Path(path_type=Path),
+    multiple=True,
+    required=True,
+    help="A surviving member's folder, or a folder that holds several; repeatable.",
+)
+@with_config
+@click.option(
+    "--skip",
+    metavar="INDEX.POSITION",
+    multiple=True,
+    callback=_positions,
+    help="Leave out the command or timer at which the nodes stop. Repeat it for each.",
+)
+@click.option("--resume", is_flag=True, help="Run the timers and upkeep again that --skip has suspended.")
+@click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@context.everywhere
+def recover(
+    data_dirs: tuple[Path, ...], config_path: Path, skip: set[Position], resume: bool, yes: bool
+) -> None:
+    """Rebuild a cluster after a lost majority or a failing entry.
+
+    Without --skip or --resume, use it only when a majority of the voters' disks is permanently lost: writes that
+    only they had stored are gone. It verifies the surviving members' files and creates a new cluster, with the
+    nodes of cluster.yml, from the most complete one. It first shows what may be lost and asks; without a terminal
+    it continues only with --yes.
+
+    Existing folders are renamed and kept. Copy each new folder to its machine and start the nodes. All sessions,
+    access tokens, invitations and password reset links end, and members of the old cluster are refused.
+
+    Use --skip when every node stops at the same command or timer. Everything else is replayed, the audit log
+    records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
+    stays suspended until you run --resume with a corrected release.
+
+    \b
+    Examples:
+      deskraft cluster recover --from data/n1
+      deskraft cluster recover --from data --skip 4711.0
+      deskraft cluster recover --from data/n1 --from /media/saved/n4 --yes
+    """
+    from deskraft.node.errors import StorageError
+    from deskraft.node.storage.recovery import UnfitError, best_survivor, refuse_running
+    from deskraft.node.storage.recovery import recover as make_cluster
+    from deskraft.node.storage.skipping import interrupting_hangs
+
+    if skip and resume:
+        raise click.UsageError("--skip and --resume exclude each other")
+    config = read_config(config_path)
+    sources = [folder for each in data_dirs for folder in data_directories(each)]
+    try:
+        # First: the files of a running member cannot be read, and every other finding would be misleading.
+        refuse_running(sources)
+        _refuse_running(config, ())
+        with interrupting_hangs(skip) if skip else nullcontext():
+            examined, survivor = best_survivor(sources, skip=skip, resume=resume)
+        _refuse_running(config, [member.api for member in survivor.members.members])
+        if not context.wants_json():
+            print_reports(examined)
+            terminal.echo(_prospect(survivor))
+        if not yes and not _agreed(config, survivor):
+            context.show(_outlook(survivor), hint="Nothing was changed. To go on, repeat it with --yes.")
+            sys.exit(context.EXIT_REFUSED)
+        recovered = make_cluster(survivor, config)
+    except (StorageError, OSError) as error:
+        if isinstance(error, UnfitError):
+            print_reports(error.examined)
+        terminal.echo(f"Refused: {error}", err=True)
+        sys.exit(context.EXIT_REFUSED)
+    made, folders = recovered.made, [str(folder) for folder in recovered.directories]
+    kept = {str(old): str(new) for old, new in recovered.kept}
+    context.show(
+        {
+            **_outlook(survivor),
+            "founding": made.founding,
+            "begins_at": made.index,
+            "directories": folders,
+            "kept": kept,
+        },
+        *(f"kept {old} as {new}" for old, new in kept.items()),
+        *(f"made {folder}" for folder in folders),
+        f"A new cluster, founding {made.founding}, whose log goes on at entry {made.index}.",
+        "Copy each folder to its machine and start the nodes as usual. What was kept holds everybody's data: delete it when all is well.",
+    )
+
+
+def _refuse_running(config: Config, recorded: Iterable[str]) -> None:
+    """A member that runs may know more than these files, and two clusters must not serve the same people."""
+    from deskraft.api.server.join import JoinError, running
+
+    addresses = {node.api for node in config.nodes.values()}.union(recorded)
+    try:
+        found = asyncio.run(running(config, sorted(addresses)))
+    except JoinError as error:
+        context.fail(str(error))
+    if found:
+        who = ", ".join(sorted(f"{said.node_id} at {api}" for api, said in found.items()))
+        terminal.echo(
+            f"Refused: a cluster {config.cluster} runs: {who}. If a majority of its voters can come back and work, nothing is lost. "
+            "If not, stop every node, and keep its supervisor from starting it again",
+            err=True,
+        )
+        sys.exit(context.EXIT_REFUSED)
+
+
+def _outlook(survivor: Survivor) -> dict[str, object]:
+    from deskraft.node.storage.skipping import suspended, version_needed
+
+    return {
+        "survivor": survivor.node_id,
+        "index": survivor.index,
+        "term": survivor.term,
+        "confirmed_index": survivor.confirmed,
+        "changed_at": survivor.at,
+        "lost_members": survivor.lost,
+        "skipped": [
+            {"position": each.step.name, "what": each.step.what, "error": each.kind}
+            for each in survivor.skipped
+        ],
+        "suspended": suspended(survivor.state),
+        "resumed": list(survivor.resumed),
+        "version": version_needed(survivor.state),
+        "missing_segments": survivor.missing_segments,
+        "ends_credentials": not (survivor.skipped or survivor.resumed),
+    }
+
+
+def _prospect(survivor: Survivor) -> str:
+    """What a recovery keeps, and what it may lose."""
+    lost, unconfirmed = " and ".join(survivor.lost), survivor.index - survivor.confirmed
+    lines = [
+        f"{survivor.node_id} has the longest log: it ends with entry {survivor.index} of term {survivor.term}, "
+        f"and its last change was made at {survivor.at:%Y-%m-%d %H:%M:%S} UTC.",
+    ]
+    if survivor.skipped or survivor.resumed:
+        lines += _prospect_of_steps(survivor)
+    else:
+        lines.append(
+            f"LOST: what {lost} confirmed after that without {survivor.node_id}. It is unknown whether there was anything, or how much."
+        )
+        lines.append(
+            "ENDED: all sessions, access tokens (those of service accounts too), invitations and password reset links. "
+            "Repeat any block, demotion or erasure that may be among what is lost."
+        )
+    lines += [
+        f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "
+        f"supply an intact copy of the file or run: deskraft cluster give-up-segment {number}"
+        for number in survivor.missing_segments
+    ]
+    if unconfirmed:
+        lines.append(
+            f"KEPT: the last {unconfirmed} entries, though they are not known to have been confirmed."
+        )
+    return "\n".join(lines)
+
+
+def _prospect_of_steps(survivor: Survivor) -> Iterator[str]:
+    from deskraft.node.storage.skipping import suspended, version_needed
+
+    yield from (f"SKIPPED: {each}" for each in survivor.skipped)
+    yield from (f"RESUMED: {what}" for what in survivor.resumed)
+    for what in suspended(survivor.state):
+        yield f"SUSPENDED: {what} does not run until: deskraft cluster recover --resume"
+    if (version := version_needed(survivor.state)) > survivor.state.version:
+        yield f"UPGRADED: that needs version {version} of the rules. Every node needs this program; older ones cannot return."
+    if survivor.has_majority:
+        yield "KEPT: every acknowledged write, and all sessions and tokens."
+    else:
+        yield (
+            f"KEPT: every acknowledged write, and all sessions and tokens, if {' and '.join(survivor.lost)} stopped there too. "
+            "If they went on, what they confirmed is LOST, log-outs included: add their folders with --from."
+        )
+
+
+def _agreed(config: Config, survivor: Survivor) -> bool:
+    if context.wants_json() or not sys.stdin.isatty():
+        return False
+    nodes = ", ".join(config.nodes)
+    question = f"Give up {' and '.join(survivor.lost)} permanently, and make a new cluster of {nodes}?"
+    if survivor.skipped or survivor.resumed:
+        question = f"Make a new cluster of {nodes} in this way?"
+    return click.confirm(question, err=True)

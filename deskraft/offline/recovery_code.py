@@ -1,0 +1,45 @@
+"""`deskraft cluster recovery-code`: a one-time code for an administrator who lost all second factors."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+
+import click
+
+from deskraft.client.cli import context
+
+
+@click.command("recovery-code")
+@click.argument("login")
+@click.option("--secret-file", required=True, type=click.Path(path_type=Path), help="The members' secret.")
+@context.everywhere
+def recovery_code(login: str, secret_file: Path) -> None:
+    """Create a code for an administrator who lost all factors.
+
+    Enter the code after the password, in place of a recovery code. The command works offline, so it does not check
+    that LOGIN exists.
+
+    \b
+    Example:
+      deskraft cluster recovery-code admin --secret-file /etc/deskraft/secret
+    """
+    from deskraft.api.accounts.factors import operator_codes
+    from deskraft.api.auth.login_names import canonical_login
+    from deskraft.api.core.problems import Refusal
+    from deskraft.node.config.keyring import Keyring, SecretError
+
+    try:
+        code = operator_codes.make(
+            Keyring.load(secret_file), canonical_login(login)[1], int(time.time() * 1000)
+        )
+    except SecretError as error:
+        context.fail(str(error))
+    except Refusal:
+        context.fail(f"{login!r} is not a login")
+    context.show(
+        {"code": code},
+        code,
+        hint=f"It works once, for {operator_codes.VALID_MS // 60_000} minutes, if {login} is an administrator. "
+        "Log in with it, then at once run: deskraft factor codes",
+    )

@@ -1,0 +1,124 @@
+"""`deskraft cluster restore`: creates a new cluster from a backup."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, terminal
+from deskraft.offline.options import (
+    key_for_backup,
+    read_config,
+    with_config,
+    with_recovery_key,
+    with_secret_file,
+)
+from deskraft.offline.verify import report_and_check
+
+if TYPE_CHECKING:
+    from deskraft.node.storage.backup_key import RecoveryKey
+
+
+@contextmanager
+def _backup_file(source: str, config_path: Path) -> Iterator[Path]:
+    """A file as it is; of a folder or bucket a copy of the newest backup, or of the named one. Raises StorageError or OSError."""
+    from deskraft.node.backup_locations import location_of, newest_in
+    from deskraft.node.config.backups import S3_SCHEME
+    from deskraft.node.errors import StorageError
+
+    in_s3 = source.startswith(S3_SCHEME)
+    if not in_s3 and not Path(source).is_dir():
+        yield Path(source)
+        return
+    config, name = read_config(config_path), ""
+    if in_s3 and source.endswith(".backup"):
+        source, _, name = source.rpartition("/")
+    location = location_of(source, config.s3)
+    name = name or newest_in(location, config.cluster)
+    if not name:
+        raise StorageError(f"there is no scheduled backup of the cluster {config.cluster} in {source}")
+    with tempfile.TemporaryDirectory(prefix="deskraft-") as folder:
+        location.fetch(name, Path(folder) / name)
+        yield Path(folder) / name
+
+
+@click.command()
+@click.argument("source", metavar="FILE", type=click.Path())
+@with_config
+@with_recovery_key("The recovery key, which opens FILE and proves who made it.")
+@with_secret_file
+@click.option("--drill", is_flag=True, help="Rehearse it in a temporary folder, and change nothing.")
+@click.option("--revoke-access", is_flag=True, help="End the calendar feeds and kiosks of the backup.")
+@context.everywhere
+def restore(
+    source: str,
+    config_path: Path,
+    key_path: Path | None,
+    secret_file: Path | None,
+    drill: bool,
+    revoke_access: bool,
+) -> None:
+    """Create a new cluster's data folders from a backup.
+
+    It works offline and creates the folders of all members at once. FILE may also be a folder or
+    s3://BUCKET/PREFIX, to use the newest scheduled backup there. --drill restores into a temporary folder and
+    starts one isolated member, which is safe beside a running cluster.
+
+    The members are the nodes of cluster.yml. Its cluster name must match the backup; its spaces and administrator
+    are ignored. Folders that are not empty are never overwritten. Copy each folder to its machine and start the
+    nodes. Everybody has to log in again, and members of the old cluster are refused.
+
+    Blocks, demotions and erasures made after the backup are undone: repeat them. The command lists the restored
+    administrators, staff, calendar feeds and kiosks.
+
+    \b
+    Examples:
+      deskraft cluster restore s3://backups/deskraft --identity recovery.key --drill
+      deskraft cluster restore monday.backup --identity recovery.key --config cluster.yml
+      deskraft cluster restore monday.backup --secret-file old-secret
+    """
+    from deskraft.node.errors import StorageError
+    from deskraft.node.storage.backup import is_format_0, restore_cluster
+
+    if drill and revoke_access:
+        raise click.UsageError("--drill and --revoke-access exclude each other")
+    config = None if drill else read_config(config_path)
+    try:
+        with _backup_file(source, config_path) as path, ExitStack() as stack:
+            key: RecoveryKey | None
+            if is_format_0(path):
+                from deskraft.migration.backups import converted
+
+                path, key = stack.enter_context(converted(path))
+            else:
+                key = key_for_backup(path, key_path, secret_file, config_path)
+            if key is None:
+                raise click.UsageError(
+                    "this backup opens with the recovery key, which deskraft init showed: put it into a file and pass --identity KEYFILE. "
+                    "If the cluster never ran init, name the secret file that it had then: --secret-file FILE"
+                )
+            if config is None:
+                from deskraft.node import restore_drill
+
+                report_and_check([restore_drill.drill(path, key)])
+                return
+            made = restore_cluster(path, config, key, revoke_access=revoke_access)
+    except (StorageError, OSError) as error:
+        terminal.echo(f"Refused: {error}", err=True)
+        sys.exit(context.EXIT_REFUSED)
+    folders = [str(folder) for folder in made.directories]
+    lines = [
+        *(f"made {folder}" for folder in folders),
+        f"The backup was made {made.made_at:%Y-%m-%d %H:%M:%S} UTC; what was done later is not in it.",
+        f"A new cluster, founding {made.founding}, whose log goes on at entry {made.index}.",
+        *made.access.lines(revoked=revoke_access),
+        "Start its nodes: deskraft node --config … --id …; the spaces of cluster.yml are not asked any more.",
+    ]
+    answer = {"made_at": made.made_at, "founding": made.founding, "index": made.index, "directories": folders}
+    context.show({**answer, "access": made.access, "access_revoked": revoke_access}, *lines)

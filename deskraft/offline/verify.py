@@ -1,0 +1,106 @@
+"""`deskraft cluster verify`: checks running members, data directories or a backup."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from deskraft.client.cli import context, terminal
+from deskraft.client.cli.commands.cluster.backups import verify_members
+from deskraft.offline.options import (
+    data_directories,
+    key_for_backup,
+    with_config,
+    with_recovery_key,
+    with_secret_file,
+)
+
+if TYPE_CHECKING:
+    from deskraft.node.storage.verify import Examined
+
+
+@click.command()
+@click.argument("path", metavar="[FILE]", required=False, type=click.Path(path_type=Path))
+@click.option(
+    "--data-dir",
+    type=click.Path(path_type=Path),
+    help="A stopped member's folder, or a folder that holds several.",
+)
+@with_recovery_key("The recovery key to verify FILE with.")
+@with_secret_file
+@with_config
+@context.everywhere
+def verify(
+    path: Path | None,
+    data_dir: Path | None,
+    key_path: Path | None,
+    secret_file: Path | None,
+    config_path: Path,
+) -> None:
+    """Verify that nothing is lost, duplicated or damaged.
+
+    Without FILE and --data-dir, it compares the state digests of all running members at one log entry. With
+    --data-dir it reads and replays the journal and snapshots of a stopped member, and changes nothing. A backup
+    FILE is verified with the recovery key or, if the cluster had none, with its secret file; without either it is
+    only checked for damage. Exit status 0: proved, 1: not.
+
+    \b
+    Examples:
+      deskraft cluster verify
+      deskraft cluster verify --data-dir data/n1
+      deskraft cluster verify monday.backup --identity recovery.key
+    """
+    if (key_path or secret_file) and path is None:
+        raise click.UsageError(
+            f"{'--identity' if key_path else '--secret-file'} is for a backup: name its FILE as well"
+        )
+    if path is not None and data_dir is not None:
+        raise click.UsageError("FILE and --data-dir exclude each other")
+    if path is None and data_dir is None:
+        verify_members()
+        return
+    from deskraft.node.errors import StorageError
+    from deskraft.node.storage.backup import is_format_0
+    from deskraft.node.storage.verify import Examined, examine_backup, examine_directories
+
+    if data_dir is not None:
+        folders = data_directories(data_dir)
+        examined = examine_directories(folders)
+    else:
+        assert path is not None
+        try:
+            if is_format_0(path):
+                from deskraft.migration.backups import examine
+
+                examined = [examine(path)]
+            else:
+                examined = [examine_backup(path, key_for_backup(path, key_path, secret_file, config_path))]
+        except (StorageError, OSError) as error:
+            examined = [Examined(str(path))]
+            examined[0].faults.append(str(error))
+    report_and_check(examined)
+
+
+def report_and_check(examined: list[Examined]) -> None:
+    proved = all(each.proved for each in examined)
+    if context.wants_json():
+        context.print_json({"proved": proved, "examined": [each.summary() for each in examined]})
+    else:
+        print_reports(examined)
+        terminal.echo("PROVED." if proved else "NOT PROVED.", err=not proved)
+    if not proved:
+        sys.exit(context.EXIT_REFUSED)
+
+
+def print_reports(examined: list[Examined]) -> None:
+    for each in examined:
+        terminal.echo(each.line())
+        for note in each.notes:
+            terminal.echo(f"  note: {note}")
+        for fault in each.faults:
+            terminal.echo(f"  FAULT: {fault}", err=True)
+        for what in each.unproved:
+            terminal.echo(f"  not proved: {what}", err=True)
