@@ -36,7 +36,11 @@ if TYPE_CHECKING:
     help="Who may register; written to cluster.yml. [default: open, with a warning]",
 )
 @click.option(
-    "--domain", "domains", metavar="DOMAIN", multiple=True, help="With --registration domain: a mail domain."
+    "--domain",
+    "domains",
+    metavar="DOMAIN",
+    multiple=True,
+    help="With --registration domain: an allowed email domain.",
 )
 @context.everywhere
 def init(
@@ -55,8 +59,8 @@ def init(
     first password.
 
     It creates the secret file if that is missing, and adds the backup key to it. The recovery key is printed once,
-    on standard output, and is not stored. No backup opens without it, so keep it in two places outside the cluster,
-    such as on paper and in a password manager.
+    on standard output, and is not stored. Backups cannot be restored without it, so keep it in two places outside the
+    cluster, such as on paper and in a password manager.
 
     \b
     Examples:
@@ -70,27 +74,27 @@ def init(
     from deskraft.node.storage.backup_key import RecoveryKey
 
     if (registration == "domain") != bool(domains):
-        raise click.UsageError("--registration domain and --domain need each other")
+        raise click.UsageError("--registration domain and --domain must be used together")
     key = RecoveryKey.generate() if key_path is None else read_recovery_key(key_path)
     if hosts:
         scaffold.write(config_path, hosts, name or "desks", public_url, registration or "", domains)
     elif name or public_url:
-        raise click.UsageError("--name and --public-url need --host")
+        raise click.UsageError("--name and --public-url require --host")
     config = read_config(config_path)
     path = config.secret_file
     try:
-        known = Keyring.load(path).backup_keys if path.exists() else ()
-        if known and not another:
+        backup_keys = Keyring.load(path).backup_keys if path.exists() else ()
+        if backup_keys and not another:
             context.fail(
-                f"{path} has the backup key of a recovery key already ({known[0].recipient}), and nothing was changed. "
-                "If that recovery key is lost, remove the backup-key line from the file and repeat; to add a second one, pass --another"
+                f"{path} is already set up with a recovery key ({backup_keys[0].recipient}); nothing was changed. "
+                "If that key is lost, remove the backup-key line from the file and try again. To add a second key, pass --another"
             )
-        if any(each.line == key.backup_key.line for each in known):
-            context.fail(f"{path} has the backup key of this recovery key already")
+        if any(backup_key.line == key.backup_key.line for backup_key in backup_keys):
+            context.fail(f"{path} is already set up with this recovery key")
         if not hosts:
             _choose_registration(config_path, config, registration, domains)
         if key_path is None:
-            _show(key, config.cluster)  # before anything is written: what was not shown must not be relied on
+            _show(key, config.cluster)  # first, so that no backup depends on a key that was never shown
         if not path.exists():
             Keyring.create(path)
         Keyring.add_backup_key(path, key.backup_key)
@@ -98,12 +102,12 @@ def init(
         context.fail(str(error))
     terminal.echo(
         f"{path} is ready. Copy it to every member, readable only by the node's account (mode 0600). "
-        "For running members, then run: deskraft cluster reload",
+        "If the members are running, then run: deskraft cluster reload",
         err=True,
     )
     if registration is None and not (config.bootstrap and config.bootstrap.registration):
         terminal.echo(
-            "Warning: on a new cluster anybody who reaches a node can register and book every seat. To prevent that, add "
+            "Warning: on a new cluster, anyone who can reach a node can register and book every seat. To prevent that, add "
             f"`registration: invitation` to bootstrap in {config_path}, or run later: deskraft registration invitation",
             err=True,
         )
@@ -119,14 +123,14 @@ def _choose_registration(
     chosen = config.bootstrap.registration if config.bootstrap else None
     if chosen is None:
         scaffold.write_registration(path, registration, domains)
-    elif (chosen.registration, set(chosen.domains)) != (registration, {each.lower() for each in domains}):
+    elif (chosen.registration, set(chosen.domains)) != (registration, {domain.lower() for domain in domains}):
         context.fail(
-            f"{path} has another bootstrap.registration already, and nothing was changed: edit it there"
+            f"{path} already sets a different bootstrap.registration; nothing was changed. Edit it in that file"
         )
 
 
 def _show(key: RecoveryKey, cluster: str) -> None:
-    """The key in age's own format on standard output, so that a redirection makes the file for `--identity`."""
+    """Print the key in age's format, so that redirecting standard output creates the file for `--identity`."""
     recipient = str(key.backup_key.recipient)
     context.show(
         {"cluster": cluster, "recovery_key": key.text, "recipient": recipient},
@@ -134,7 +138,7 @@ def _show(key: RecoveryKey, cluster: str) -> None:
     )
     sys.stdout.flush()
     terminal.echo(
-        "\nThis is the recovery key. It is shown this once and kept nowhere: without it no backup can be opened.\n"
-        "Keep it in two places away from the members: on paper, in a password manager.",
+        "\nThis is the recovery key. It is shown only once and is not stored. Backups cannot be restored without it.\n"
+        "Keep it in two places outside the cluster, such as on paper and in a password manager.",
         err=True,
     )

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from deskraft.node.config.cluster_file import Config
     from deskraft.node.storage.backup_key import RecoveryKey
 
-_IDENTITY = "identity.json"
+_IDENTITY_FILE = "identity.json"
 
 with_config = click.option(
     "--config",
@@ -29,18 +29,19 @@ with_config = click.option(
 )
 
 
-def with_recovery_key(words: str) -> Callable[[AnyCommand], AnyCommand]:
-    """`--identity`: a file as `deskraft init` shows it, and as age takes it."""
+def with_recovery_key(description: str) -> Callable[[AnyCommand], AnyCommand]:
+    """The option `--identity`: a key file as `deskraft init` prints it, in age's format."""
     return click.option(
         "--identity",
         "key_path",
         metavar="KEYFILE",
         type=click.Path(path_type=Path, dir_okay=False, allow_dash=True),
-        help=f"{words} With - it is read from standard input.",
+        help=f"{description} Use - to read it from standard input.",
     )
 
 
 def read_recovery_key(path: Path) -> RecoveryKey:
+    """Read a key file, or standard input for `-`. Exits with an error if that fails."""
     from deskraft.node.storage.backup_key import RecoveryError, RecoveryKey
 
     try:
@@ -56,32 +57,33 @@ with_secret_file = click.option(
     "--secret-file",
     metavar="FILE",
     type=click.Path(path_type=Path, dir_okay=False),
-    help="Without a recovery key: the secret file that the backup was made under. [default: that of --config]",
+    help="The secret file in use when the backup was made, if the cluster had no recovery key. [default: from --config]",
 )
 
 
 def key_for_backup(
     path: Path, key_path: Path | None, secret_file: Path | None, config_path: Path
 ) -> RecoveryKey | None:
-    """The key for a backup: the one named, or else one that the cluster's own secret file gives. Raises StorageError or OSError."""
+    """The recovery key if one is given, or else the key derived from the cluster's secret file. Raises StorageError or OSError."""
     from deskraft.node.storage.backup import UnprovedBackupError
     from deskraft.node.storage.backup_secret import key_for
 
     if key_path is not None:
         if secret_file is not None:
-            raise click.UsageError("--identity and --secret-file exclude each other")
+            raise click.UsageError("--identity cannot be combined with --secret-file")
         return read_recovery_key(key_path)
     if secret_file is None:
         own = read_config(config_path).secret_file if config_path.is_file() else None
         return key_for(path, own) if own is not None and os.access(own, os.R_OK) else None
     if (key := key_for(path, secret_file)) is None:
         raise UnprovedBackupError(
-            f"{secret_file} does not open {path.name}: try the secret file that the cluster had then, or the recovery key (--identity)"
+            f"{secret_file} does not open {path.name}: use the secret file from the time of the backup, or the recovery key (--identity)"
         )
     return key
 
 
 def read_config(path: Path) -> Config:
+    """Load cluster.yml. Exits with an error if it is invalid."""
     from deskraft.node.config.cluster_file import ConfigError, load_config
 
     try:
@@ -91,6 +93,7 @@ def read_config(path: Path) -> Config:
 
 
 def data_directories(data_dir: Path) -> list[Path]:
-    if (data_dir / _IDENTITY).exists() or not data_dir.is_dir():
+    """The members' data directories inside this one, or else itself."""
+    if (data_dir / _IDENTITY_FILE).exists() or not data_dir.is_dir():
         return [data_dir]
-    return sorted(file.parent for file in data_dir.glob(f"*/{_IDENTITY}")) or [data_dir]
+    return sorted(file.parent for file in data_dir.glob(f"*/{_IDENTITY_FILE}")) or [data_dir]

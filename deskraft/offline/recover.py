@@ -30,7 +30,7 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
     for name in names:
         if not re.fullmatch(r"[0-9]{1,19}\.[0-9]{1,9}", name):
             raise click.BadParameter(
-                f"{name!r} is not INDEX.POSITION, such as 4711.0: copy it from a node's last message"
+                f"{name!r} is not INDEX.POSITION, such as 4711.0: copy it from the last line that a stopped node logged"
             )
     return {(int(index), int(position)) for index, _, position in (name.partition(".") for name in names)}
 
@@ -43,7 +43,7 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
     type=click.Path(path_type=Path),
     multiple=True,
     required=True,
-    help="A surviving member's folder, or a folder that holds several; repeatable.",
+    help="A surviving member's data directory, or a directory that contains several; repeatable.",
 )
 @with_config
 @click.option(
@@ -51,9 +51,9 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
     metavar="INDEX.POSITION",
     multiple=True,
     callback=_positions,
-    help="Leave out the command or timer at which the nodes stop. Repeat it for each.",
+    help="Skip the command or timer at which the nodes stop; repeatable.",
 )
-@click.option("--resume", is_flag=True, help="Run the timers and upkeep again that --skip has suspended.")
+@click.option("--resume", is_flag=True, help="Resume the timers and background work that --skip suspended.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.everywhere
 def recover(
@@ -67,7 +67,7 @@ def recover(
     it continues only with --yes.
 
     Existing folders are renamed and kept. Copy each new folder to its machine and start the nodes. All sessions,
-    access tokens, invitations and password reset links end, and members of the old cluster are refused.
+    access tokens, invitations and password reset links are revoked, and members of the old cluster are refused.
 
     Use --skip when every node stops at the same command or timer. Everything else is replayed, the audit log
     records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
@@ -85,21 +85,23 @@ def recover(
     from deskraft.node.storage.skipping import interrupting_hangs
 
     if skip and resume:
-        raise click.UsageError("--skip and --resume exclude each other")
+        raise click.UsageError("--skip cannot be combined with --resume")
     config = read_config(config_path)
-    sources = [folder for each in data_dirs for folder in data_directories(each)]
+    sources = [folder for data_dir in data_dirs for folder in data_directories(data_dir)]
     try:
         # First: the files of a running member cannot be read, and every other finding would be misleading.
         refuse_running(sources)
         _refuse_running(config, ())
         with interrupting_hangs(skip) if skip else nullcontext():
-            examined, survivor = best_survivor(sources, skip=skip, resume=resume)
+            reports, survivor = best_survivor(sources, skip=skip, resume=resume)
         _refuse_running(config, [member.api for member in survivor.members.members])
         if not context.wants_json():
-            print_reports(examined)
-            terminal.echo(_prospect(survivor))
-        if not yes and not _agreed(config, survivor):
-            context.show(_outlook(survivor), hint="Nothing was changed. To go on, repeat it with --yes.")
+            print_reports(reports)
+            terminal.echo(_describe_effects(survivor))
+        if not yes and not _confirm(config, survivor):
+            context.show(
+                _summary(survivor), hint="Nothing was changed. To continue, run the command again with --yes."
+            )
             sys.exit(context.EXIT_REFUSED)
         recovered = make_cluster(survivor, config)
     except (StorageError, OSError) as error:
@@ -107,43 +109,43 @@ def recover(
             print_reports(error.examined)
         terminal.echo(f"Refused: {error}", err=True)
         sys.exit(context.EXIT_REFUSED)
-    made, folders = recovered.made, [str(folder) for folder in recovered.directories]
+    cluster, folders = recovered.made, [str(folder) for folder in recovered.directories]
     kept = {str(old): str(new) for old, new in recovered.kept}
     context.show(
         {
-            **_outlook(survivor),
-            "founding": made.founding,
-            "begins_at": made.index,
+            **_summary(survivor),
+            "founding": cluster.founding,
+            "begins_at": cluster.index,
             "directories": folders,
             "kept": kept,
         },
-        *(f"kept {old} as {new}" for old, new in kept.items()),
-        *(f"made {folder}" for folder in folders),
-        f"A new cluster, founding {made.founding}, whose log goes on at entry {made.index}.",
-        "Copy each folder to its machine and start the nodes as usual. What was kept holds everybody's data: delete it when all is well.",
+        *(f"renamed {old} to {new}" for old, new in kept.items()),
+        *(f"created {folder}" for folder in folders),
+        f"Created a new cluster with the id {cluster.founding}. Its log continues at entry {cluster.index}.",
+        "Copy each folder to its machine and start the nodes. The old folders contain personal data: delete them once the cluster works.",
     )
 
 
 def _refuse_running(config: Config, recorded: Iterable[str]) -> None:
-    """A member that runs may know more than these files, and two clusters must not serve the same people."""
+    """A running member may have newer data than these files, and two clusters must not serve the same users."""
     from deskraft.api.server.join import JoinError, running
 
     addresses = {node.api for node in config.nodes.values()}.union(recorded)
     try:
-        found = asyncio.run(running(config, sorted(addresses)))
+        members = asyncio.run(running(config, sorted(addresses)))
     except JoinError as error:
         context.fail(str(error))
-    if found:
-        who = ", ".join(sorted(f"{said.node_id} at {api}" for api, said in found.items()))
+    if members:
+        names = ", ".join(sorted(f"{member.node_id} at {api}" for api, member in members.items()))
         terminal.echo(
-            f"Refused: a cluster {config.cluster} runs: {who}. If a majority of its voters can come back and work, nothing is lost. "
-            "If not, stop every node, and keep its supervisor from starting it again",
+            f"Refused: the cluster {config.cluster} is still running: {names}. If a majority of its voters can be restarted, no recovery is needed. "
+            "Otherwise stop every node, prevent its supervisor from restarting it, and try again",
             err=True,
         )
         sys.exit(context.EXIT_REFUSED)
 
 
-def _outlook(survivor: Survivor) -> dict[str, object]:
+def _summary(survivor: Survivor) -> dict[str, object]:
     from deskraft.node.storage.skipping import suspended, version_needed
 
     return {
@@ -154,8 +156,8 @@ def _outlook(survivor: Survivor) -> dict[str, object]:
         "changed_at": survivor.at,
         "lost_members": survivor.lost,
         "skipped": [
-            {"position": each.step.name, "what": each.step.what, "error": each.kind}
-            for each in survivor.skipped
+            {"position": failure.step.name, "what": failure.step.what, "error": failure.kind}
+            for failure in survivor.skipped
         ],
         "suspended": suspended(survivor.state),
         "resumed": list(survivor.resumed),
@@ -165,7 +167,7 @@ def _outlook(survivor: Survivor) -> dict[str, object]:
     }
 
 
-def _prospect(survivor: Survivor) -> str:
+def _describe_effects(survivor: Survivor) -> str:
     """What a recovery keeps, and what it may lose."""
     lost, unconfirmed = " and ".join(survivor.lost), survivor.index - survivor.confirmed
     lines = [
@@ -173,14 +175,14 @@ def _prospect(survivor: Survivor) -> str:
         f"and its last change was made at {survivor.at:%Y-%m-%d %H:%M:%S} UTC.",
     ]
     if survivor.skipped or survivor.resumed:
-        lines += _prospect_of_steps(survivor)
+        lines += _describe_steps(survivor)
     else:
         lines.append(
-            f"LOST: what {lost} confirmed after that without {survivor.node_id}. It is unknown whether there was anything, or how much."
+            f"LOST: any later writes that {lost} committed without {survivor.node_id}. Their number is unknown."
         )
         lines.append(
             "ENDED: all sessions, access tokens (those of service accounts too), invitations and password reset links. "
-            "Repeat any block, demotion or erasure that may be among what is lost."
+            "Repeat any block, demotion or erasure that may have been lost."
         )
     lines += [
         f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "
@@ -188,35 +190,33 @@ def _prospect(survivor: Survivor) -> str:
         for number in survivor.missing_segments
     ]
     if unconfirmed:
-        lines.append(
-            f"KEPT: the last {unconfirmed} entries, though they are not known to have been confirmed."
-        )
+        lines.append(f"KEPT: the last {unconfirmed} entries, which may not have been committed.")
     return "\n".join(lines)
 
 
-def _prospect_of_steps(survivor: Survivor) -> Iterator[str]:
+def _describe_steps(survivor: Survivor) -> Iterator[str]:
     from deskraft.node.storage.skipping import suspended, version_needed
 
-    yield from (f"SKIPPED: {each}" for each in survivor.skipped)
+    yield from (f"SKIPPED: {failure}" for failure in survivor.skipped)
     yield from (f"RESUMED: {what}" for what in survivor.resumed)
     for what in suspended(survivor.state):
-        yield f"SUSPENDED: {what} does not run until: deskraft cluster recover --resume"
+        yield f"SUSPENDED: {what} is paused until you run: deskraft cluster recover --resume"
     if (version := version_needed(survivor.state)) > survivor.state.version:
-        yield f"UPGRADED: that needs version {version} of the rules. Every node needs this program; older ones cannot return."
+        yield f"UPGRADED: this requires cluster version {version}. Every node must run this release; a rollback is not possible."
     if survivor.has_majority:
         yield "KEPT: every acknowledged write, and all sessions and tokens."
     else:
         yield (
-            f"KEPT: every acknowledged write, and all sessions and tokens, if {' and '.join(survivor.lost)} stopped there too. "
-            "If they went on, what they confirmed is LOST, log-outs included: add their folders with --from."
+            f"KEPT: every acknowledged write, and all sessions and tokens, if {' and '.join(survivor.lost)} stopped at the same entry. "
+            "If they continued, their later writes are LOST, including log-outs: add their folders with --from."
         )
 
 
-def _agreed(config: Config, survivor: Survivor) -> bool:
+def _confirm(config: Config, survivor: Survivor) -> bool:
     if context.wants_json() or not sys.stdin.isatty():
         return False
     nodes = ", ".join(config.nodes)
-    question = f"Give up {' and '.join(survivor.lost)} permanently, and make a new cluster of {nodes}?"
+    question = f"Abandon {' and '.join(survivor.lost)} permanently and create a new cluster of {nodes}?"
     if survivor.skipped or survivor.resumed:
-        question = f"Make a new cluster of {nodes} in this way?"
+        question = f"Create a new cluster of {nodes} with these changes?"
     return click.confirm(question, err=True)

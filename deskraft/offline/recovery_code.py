@@ -12,7 +12,9 @@ from deskraft.client.cli import context
 
 @click.command("recovery-code")
 @click.argument("login")
-@click.option("--secret-file", required=True, type=click.Path(path_type=Path), help="The members' secret.")
+@click.option(
+    "--secret-file", required=True, type=click.Path(path_type=Path), help="The cluster's secret file."
+)
 @context.everywhere
 def recovery_code(login: str, secret_file: Path) -> None:
     """Create a code for an administrator who lost all factors.
@@ -36,10 +38,10 @@ def recovery_code(login: str, secret_file: Path) -> None:
     except SecretError as error:
         context.fail(str(error))
     except Refusal:
-        context.fail(f"{login!r} is not a login")
+        context.fail(f"{login!r} is not a valid login")
     context.show(
         {"code": code},
         code,
         hint=f"It works once, for {operator_codes.VALID_MS // 60_000} minutes, if {login} is an administrator. "
-        "Log in with it, then at once run: deskraft factor codes",
+        "Log in with it, then immediately run: deskraft factor codes",
     )

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def _backup_file(source: str, config_path: Path) -> Iterator[Path]:
-    """A file as it is; of a folder or bucket a copy of the newest backup, or of the named one. Raises StorageError or OSError."""
+    """The file itself, or a temporary copy of the named or newest backup in a directory or bucket. Raises StorageError or OSError."""
     from deskraft.node.backup_locations import location_of, newest_in
     from deskraft.node.config.backups import S3_SCHEME
     from deskraft.node.errors import StorageError
@@ -51,10 +51,10 @@ def _backup_file(source: str, config_path: Path) -> Iterator[Path]:
 @click.command()
 @click.argument("source", metavar="FILE", type=click.Path())
 @with_config
-@with_recovery_key("The recovery key, which opens FILE and proves who made it.")
+@with_recovery_key("The recovery key, which decrypts and authenticates FILE.")
 @with_secret_file
-@click.option("--drill", is_flag=True, help="Rehearse it in a temporary folder, and change nothing.")
-@click.option("--revoke-access", is_flag=True, help="End the calendar feeds and kiosks of the backup.")
+@click.option("--drill", is_flag=True, help="Test the restore in a temporary directory; change nothing.")
+@click.option("--revoke-access", is_flag=True, help="Revoke the backup's calendar feeds and kiosks.")
 @context.everywhere
 def restore(
     source: str,
@@ -68,11 +68,11 @@ def restore(
 
     It works offline and creates the folders of all members at once. FILE may also be a folder or
     s3://BUCKET/PREFIX, to use the newest scheduled backup there. --drill restores into a temporary folder and
-    starts one isolated member, which is safe beside a running cluster.
+    starts one isolated member, which is safe while the cluster is running.
 
     The members are the nodes of cluster.yml. Its cluster name must match the backup; its spaces and administrator
     are ignored. Folders that are not empty are never overwritten. Copy each folder to its machine and start the
-    nodes. Everybody has to log in again, and members of the old cluster are refused.
+    nodes. All users must log in again, and members of the old cluster are refused.
 
     Blocks, demotions and erasures made after the backup are undone: repeat them. The command lists the restored
     administrators, staff, calendar feeds and kiosks.
@@ -87,7 +87,7 @@ def restore(
     from deskraft.node.storage.backup import is_format_0, restore_cluster
 
     if drill and revoke_access:
-        raise click.UsageError("--drill and --revoke-access exclude each other")
+        raise click.UsageError("--drill cannot be combined with --revoke-access")
     config = None if drill else read_config(config_path)
     try:
         with _backup_file(source, config_path) as path, ExitStack() as stack:
@@ -100,25 +100,30 @@ def restore(
                 key = key_for_backup(path, key_path, secret_file, config_path)
             if key is None:
                 raise click.UsageError(
-                    "this backup opens with the recovery key, which deskraft init showed: put it into a file and pass --identity KEYFILE. "
-                    "If the cluster never ran init, name the secret file that it had then: --secret-file FILE"
+                    "this backup requires the recovery key that deskraft init printed: save it in a file and pass --identity KEYFILE. "
+                    "If init was never run, pass the secret file from the time of the backup: --secret-file FILE"
                 )
             if config is None:
                 from deskraft.node import restore_drill
 
                 report_and_check([restore_drill.drill(path, key)])
                 return
-            made = restore_cluster(path, config, key, revoke_access=revoke_access)
+            restored = restore_cluster(path, config, key, revoke_access=revoke_access)
     except (StorageError, OSError) as error:
         terminal.echo(f"Refused: {error}", err=True)
         sys.exit(context.EXIT_REFUSED)
-    folders = [str(folder) for folder in made.directories]
+    folders = [str(folder) for folder in restored.directories]
     lines = [
-        *(f"made {folder}" for folder in folders),
-        f"The backup was made {made.made_at:%Y-%m-%d %H:%M:%S} UTC; what was done later is not in it.",
-        f"A new cluster, founding {made.founding}, whose log goes on at entry {made.index}.",
-        *made.access.lines(revoked=revoke_access),
-        "Start its nodes: deskraft node --config … --id …; the spaces of cluster.yml are not asked any more.",
+        *(f"created {folder}" for folder in folders),
+        f"The backup is from {restored.made_at:%Y-%m-%d %H:%M:%S} UTC; later changes are not included.",
+        f"Created a new cluster with the id {restored.founding}. Its log continues at entry {restored.index}.",
+        *restored.access.lines(revoked=revoke_access),
+        "Start each node with: deskraft node --config … --id … (the spaces in cluster.yml are ignored).",
     ]
-    answer = {"made_at": made.made_at, "founding": made.founding, "index": made.index, "directories": folders}
-    context.show({**answer, "access": made.access, "access_revoked": revoke_access}, *lines)
+    result = {
+        "made_at": restored.made_at,
+        "founding": restored.founding,
+        "index": restored.index,
+        "directories": folders,
+    }
+    context.show({**result, "access": restored.access, "access_revoked": revoke_access}, *lines)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 @click.option(
     "--data-dir",
     type=click.Path(path_type=Path),
-    help="A stopped member's folder, or a folder that holds several.",
+    help="A stopped member's data directory, or a directory that contains several.",
 )
 @with_recovery_key("The recovery key to verify FILE with.")
 @with_secret_file
@@ -45,7 +45,7 @@ def verify(
     Without FILE and --data-dir, it compares the state digests of all running members at one log entry. With
     --data-dir it reads and replays the journal and snapshots of a stopped member, and changes nothing. A backup
     FILE is verified with the recovery key or, if the cluster had none, with its secret file; without either it is
-    only checked for damage. Exit status 0: proved, 1: not.
+    only checked for damage. The exit status is 0 if everything was verified, and 1 otherwise.
 
     \b
     Examples:
@@ -54,11 +54,9 @@ def verify(
       deskraft cluster verify monday.backup --identity recovery.key
     """
     if (key_path or secret_file) and path is None:
-        raise click.UsageError(
-            f"{'--identity' if key_path else '--secret-file'} is for a backup: name its FILE as well"
-        )
+        raise click.UsageError(f"{'--identity' if key_path else '--secret-file'} requires a backup FILE")
     if path is not None and data_dir is not None:
-        raise click.UsageError("FILE and --data-dir exclude each other")
+        raise click.UsageError("FILE cannot be combined with --data-dir")
     if path is None and data_dir is None:
         verify_members()
         return
@@ -68,39 +66,41 @@ def verify(
 
     if data_dir is not None:
         folders = data_directories(data_dir)
-        examined = examine_directories(folders)
+        reports = examine_directories(folders)
     else:
         assert path is not None
         try:
             if is_format_0(path):
                 from deskraft.migration.backups import examine
 
-                examined = [examine(path)]
+                reports = [examine(path)]
             else:
-                examined = [examine_backup(path, key_for_backup(path, key_path, secret_file, config_path))]
+                reports = [examine_backup(path, key_for_backup(path, key_path, secret_file, config_path))]
         except (StorageError, OSError) as error:
-            examined = [Examined(str(path))]
-            examined[0].faults.append(str(error))
-    report_and_check(examined)
+            reports = [Examined(str(path))]
+            reports[0].faults.append(str(error))
+    report_and_check(reports)
 
 
-def report_and_check(examined: list[Examined]) -> None:
-    proved = all(each.proved for each in examined)
+def report_and_check(reports: list[Examined]) -> None:
+    """Print the reports and the result. Exits with 1 unless everything was verified."""
+    proved = all(report.proved for report in reports)
     if context.wants_json():
-        context.print_json({"proved": proved, "examined": [each.summary() for each in examined]})
+        context.print_json({"proved": proved, "examined": [report.summary() for report in reports]})
     else:
-        print_reports(examined)
+        print_reports(reports)
         terminal.echo("PROVED." if proved else "NOT PROVED.", err=not proved)
     if not proved:
         sys.exit(context.EXIT_REFUSED)
 
 
-def print_reports(examined: list[Examined]) -> None:
-    for each in examined:
-        terminal.echo(each.line())
-        for note in each.notes:
+def print_reports(reports: list[Examined]) -> None:
+    """Print each report with its notes and faults."""
+    for report in reports:
+        terminal.echo(report.line())
+        for note in report.notes:
             terminal.echo(f"  note: {note}")
-        for fault in each.faults:
+        for fault in report.faults:
             terminal.echo(f"  FAULT: {fault}", err=True)
-        for what in each.unproved:
+        for what in report.unproved:
             terminal.echo(f"  not proved: {what}", err=True)

@@ -135,7 +135,7 @@ def test_a_recovery_key_is_shown_once_and_kept_nowhere(shell: Shell, tmp_path: P
     secret = tmp_path / "data" / "secret"
     (key,) = Keyring.load(secret).backup_keys
     assert RecoveryKey.from_text(made.stdout).backup_key.line == key.line
-    assert "shown this once" in made.stderr and "AGE-SECRET-KEY" not in made.stderr
+    assert "shown only once" in made.stderr and "AGE-SECRET-KEY" not in made.stderr
     assert [file.name for file in tmp_path.rglob("*") if file.is_file()] == ["cluster.yml", "secret"]
     before = secret.read_text()
     assert "AGE-SECRET-KEY" not in before

@@ -67,7 +67,7 @@ def test_the_choice_of_registration_is_written_or_missed_aloud(tmp_path: Path) -
     chosen = init(tmp_path / "a", f"{THREE} --registration invitation")
     assert chosen.exit_code == 0 and "Warning" not in chosen.stderr
     assert load_config(tmp_path / "a/cluster.yml").bootstrap.registration.registration == "invitation"
-    assert "anybody who reaches a node can register" in init(tmp_path, THREE).stderr
+    assert "anyone who can reach a node can register" in init(tmp_path, THREE).stderr
     before = (tmp_path / "cluster.yml").read_text()
     for wrong in ("--registration domain", "--domain example.org", "--registration domain --domain a@b"):
         assert init(tmp_path, f"--another {wrong}").exit_code == 2

@@ -44,7 +44,9 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
         assert code == 1 and "in use by a running member" in said and len(said.splitlines()) == 1, said
         survivor.kill()
         code, said = await deskraft(cluster, *recover, "--yes", home=home)
-        assert code == 1 and "a cluster test runs: n2 at" in said and len(said.splitlines()) == 1, said
+        assert (
+            code == 1 and "the cluster test is still running: n2 at" in said and len(said.splitlines()) == 1
+        ), said
 
         for node in lost:
             node.kill()
@@ -55,7 +57,11 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
         shutil.rmtree(lost[1].data_dir)
 
         code, said = await deskraft(cluster, *recover, home=home)  # looks, and changes nothing
-        assert code == 1 and f"ends with entry {index} " in said and "LOST: what n2 and n3" in said, said
+        assert (
+            code == 1
+            and f"ends with entry {index} " in said
+            and "LOST: any later writes that n2 and n3" in said
+        ), said
         assert "ENDED: all sessions, access tokens" in said and "invitations" in said, said
         assert [folder.name for folder in (tmp_path / "data").iterdir()] == ["n1"]
         code, said = await deskraft(cluster, *recover, "--yes", "--json", home=home)
