@@ -303,7 +303,9 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         policy = ("Content-Security-Policy", _policy(context.services.origins.current()))
         return _answer(context, described, ASK_EACH_TIME, (policy, *_HEADERS))
 
-    @calls.get("/web/{file:.+}", "Their files", {200: str}, access="node", problems=("not-found",))
+    @calls.get(
+        "/web/{file:.+}", "A static file of the web page", {200: str}, access="node", problems=("not-found",)
+    )
     async def file(context: RequestContext, _: None) -> web.Response:
         name = context.request.match_info["file"]
         found = site.files.get(name) or fetched.get(name)
@@ -317,15 +319,15 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
             return _answer(context, File.of(_LOAD_ANEW, _TYPES[".js"]), "no-store")
         raise Refusal("not-found")
 
-    @calls.get("/manifest.json", "How the page is installed", {200: dict}, access="node")
+    @calls.get("/manifest.json", "The web app manifest", {200: dict}, access="node")
     async def manifest(context: RequestContext, _: None) -> web.Response:
         return _answer(context, installed, ASK_EACH_TIME)
 
-    @calls.get("/sw.js", "Keeps the page for when no node answers", {200: str}, access="node")
+    @calls.get("/sw.js", "The service worker, for offline use", {200: str}, access="node")
     async def worker(context: RequestContext, _: None) -> web.Response:
         return _answer(context, site.worker, ASK_EACH_TIME)
 
-    @calls.get("/favicon.ico", "Their icon", {200: str}, access="node")
+    @calls.get("/favicon.ico", "The favicon", {200: str}, access="node")
     async def symbol(context: RequestContext, _: None) -> web.Response:
         return _answer(context, site.icon, ASK_EACH_TIME)
 

@@ -79,7 +79,7 @@ def _checked(url: str) -> str:
     ):
         raise ServerListError(f"bad server {url!r}: http://HOST:PORT expected")
     if parts.username is not None:
-        raise ServerListError("bad server: credentials do not belong into a URL")
+        raise ServerListError("bad server: the URL must not contain credentials")
     return url
 
 

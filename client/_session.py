@@ -274,7 +274,7 @@ class BaseClient:
             raise Unauthenticated(answer.problem())
         if 400 <= answer.status < 500 or answer.status == NO_ROOM:
             raise Refused(answer.problem(), answer.retry_after_seconds)
-        raise BadAnswer(f"{answer.server}: status {answer.status} from something that is no Deskraft node")
+        raise BadAnswer(f"{answer.server}: status {answer.status} from a server that is not a Deskraft node")
 
     # --- the session -----------------------------------------------------------------------------------
 
@@ -329,7 +329,7 @@ class BaseClient:
             if session.access_token != stale.access_token:
                 return session
             if not session.refresh_token:
-                raise not_logged_in("the access token has ended or was revoked")
+                raise not_logged_in("the access token has expired or was revoked")
             body = msgspec.json.encode({"refresh_token": session.refresh_token})
             call = Call("POST", "/api/v1/auth/refresh", body=body, key=session.refresh_key)
             try:
@@ -368,4 +368,4 @@ def decoded(answer: Answer, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(answer.body, type=kind)
     except msgspec.DecodeError as error:
-        raise BadAnswer(f"{answer.server}: not an answer of a Deskraft node: {error}") from error
+        raise BadAnswer(f"{answer.server}: not a response from a Deskraft node: {error}") from error

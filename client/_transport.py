@@ -194,7 +194,7 @@ class Transport:
         """
         begun = time.monotonic()
         answer: Answer | None = None
-        name, wrong = "", "is no Deskraft node"
+        name, wrong = "", "is not a Deskraft node"
         try:
             answer = await self.ask_one(url, WHO, timeout_seconds)
             name = _name_decoder.decode(answer.body).node_id
@@ -204,7 +204,7 @@ class Transport:
             self.servers.measured(url, (time.monotonic() - begun) * 1000)
             return answer
         self.servers.failed(url, time.monotonic(), REFUSED_PENALTY_SECONDS)
-        raise NoNodeAnswers({url: f"is {name}, another member than expected" if name else wrong})
+        raise NoNodeAnswers({url: f"is {name}, not the expected member" if name else wrong})
 
     async def _meet(self, url: str, call: Call, timeout_seconds: float) -> None:
         """Confirm the id of a discovered server before any token or password is sent to it."""
@@ -371,7 +371,7 @@ async def _bounded_body(response: aiohttp.ClientResponse) -> bytes:
     async for chunk in response.content.iter_chunked(64 * 1024):
         body += chunk
         if len(body) > MAX_ANSWER_BYTES:
-            raise BadAnswer(f"{response.url.origin()}: an answer larger than {MAX_ANSWER_BYTES} bytes")
+            raise BadAnswer(f"{response.url.origin()}: the response is larger than {MAX_ANSWER_BYTES} bytes")
     return bytes(body)
 
 
@@ -390,14 +390,14 @@ def _reason(error: BaseException) -> str:
     if isinstance(error, aiohttp.ClientConnectorCertificateError):
         return f"its certificate is not trusted ({_certificate_mistake(error.certificate_error)})"
     if isinstance(error, aiohttp.ClientConnectorSSLError):
-        return "it does not speak HTTPS: is it http:// there?"
+        return "it does not support HTTPS: try http://"
     if isinstance(error, aiohttp.ClientConnectorDNSError):
-        return "no such host: is the name right?"
+        return "no such host: check the name"
     if isinstance(error, aiohttp.ClientConnectorError):
         number = error.os_error.errno  # its own text would name the address again
         return f"no connection ({os.strerror(number) if number else error.os_error})"
     if isinstance(error, TimeoutError):
-        return "no answer in time"
+        return "the request timed out"
     return f"connection lost ({type(error).__name__})"
 
 

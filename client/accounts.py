@@ -334,7 +334,7 @@ class People:
             try:
                 records = _records.decode_lines(lines)
             except msgspec.DecodeError as error:
-                raise BadAnswer(f"an export of the audit that cannot be read: {error}") from None
+                raise BadAnswer(f"cannot read the audit log export: {error}") from None
             for record in records:
                 yield record
             after = records[-1].number

@@ -52,7 +52,7 @@ class _Checksum:
         self._hash.update(self._tail[:-_CHECKSUM_BYTES])
         mark, checksum = self._tail[:-_CHECKSUM_BYTES], self._tail[-_CHECKSUM_BYTES:]
         if (mark, checksum) != (_END_MARK, self._hash.digest()):
-            raise BadAnswer("the backup was cut short")
+            raise BadAnswer("the backup was interrupted")
 
 
 async def fetch(client: Client, path: Path) -> Backup:
@@ -83,4 +83,4 @@ async def fetch(client: Client, path: Path) -> Backup:
                 if refused.status != 429:
                     raise
                 reasons[server] = str(refused)
-    raise NoNodeAnswers(reasons, "no node gave a whole backup")
+    raise NoNodeAnswers(reasons, "no node returned a complete backup")

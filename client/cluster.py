@@ -80,7 +80,7 @@ class Membership(BaseClient):
     ) -> GivenUpSegment:
         """Delete the past bookings of a damaged file of the archive for good, so that snapshots, backups and new members work again.
 
-        Raises Refused: "segment-not-lost" if a member has a sound copy or, without `force`, an unreachable one may have.
+        Raises Refused: "segment-not-lost" if a member has an intact copy or, without `force`, an unreachable one may have.
         """
         body = {"segment": segment, "force": force}
         return await self._write(

@@ -134,9 +134,9 @@ def _no_majority(nodes: Mapping[str, Node]) -> Iterator[Finding]:
             "fault",
             "",
             "majority",
-            f"there is no majority: of {len(voters)} voters, {' and '.join(down)} are down. Nobody can book or log in",
-            "Start them with their own data, and nothing is lost. Only if their disks are gone for good: deskraft cluster recover "
-            "(docs/operating/runbook/lost-majority.md)",
+            f"there is no majority: of {len(voters)} voters, {' and '.join(down)} are down. Users cannot book or log in",
+            "Start them with their own data, and nothing is lost. Only if their disks are permanently "
+            "lost: deskraft cluster recover (docs/operating/runbook/lost-majority.md)",
         )
 
 
@@ -213,7 +213,7 @@ def _upgrade(nodes: Mapping[str, Node]) -> Iterator[Finding]:
     answer = next((each for each in answers if each.role == "leader"), answers[0])
     programs = {member.id: member.program for member in answer.members if member.program}
     if len(set(programs.values())) > 1:
-        text = "members run different programs: " + ", ".join(
+        text = "members run different releases: " + ", ".join(
             f"{id_} {name}" for id_, name in programs.items()
         )
         fix = "Finish the upgrade: deskraft cluster upgrade status names the remaining members"
@@ -239,7 +239,7 @@ def _settings(nodes: Mapping[str, Node]) -> Iterator[Finding]:
     """Settings that are unsafe for real use."""
     reported = [node.diagnosis for node in nodes.values() if node.diagnosis is not None]
     if spaces := sorted({space_id for each in reported for space_id in each.unlimited_spaces}):
-        text = f"anybody can register and book every seat of {', '.join(spaces)}"
+        text = f"any visitor can register and book every seat of {', '.join(spaces)}"
         fix = "Restrict registration (deskraft registration invitation), or set booking limits (deskraft space policy)"
         yield Finding("warning", "", "registration", text, fix)
     if any(each.lacks_backup_schedule for each in reported):
@@ -290,10 +290,10 @@ def _machine(member_id: str, reported: Diagnosis, now: datetime) -> Iterator[Fin
         yield finding("fault", "disk", text, fix)
     if reported.sync_seconds > SLOW_SYNC_SECONDS:
         text = f"a sync of its disk takes {reported.sync_seconds * 1000:.0f} ms on average: each booking waits for one"
-        yield finding("warning", "disk", text, "Give the node a disk of its own, or a faster one (SSD)")
+        yield finding("warning", "disk", text, "Give the node a dedicated or faster disk (SSD)")
     if reported.stalls > STALLS:
         text = f"it stalled for more than 0.2 s {reported.stalls} times in five minutes"
-        yield finding("warning", "speed", text, "Give it a core of its own, without a CPU limit or swap")
+        yield finding("warning", "speed", text, "Give it a dedicated core, without a CPU limit or swap")
     if reported.open_files > FULL_SHARE * reported.max_open_files or reported.max_open_files < FEW_FILES:
         level = "fault" if reported.open_files > FULL_SHARE * reported.max_open_files else "warning"
         text = f"its limit of open files is {reported.max_open_files}, and {reported.open_files} are open"

@@ -60,7 +60,7 @@ class OutcomeUnknown(NoNodeAnswers):
 
     def __init__(self, reasons: Mapping[str, str], key: str) -> None:
         self.key = key
-        super().__init__(reasons, f"the outcome is not known; ask again with the idempotency key {key}")
+        super().__init__(reasons, f"the outcome is not known; retry with the idempotency key {key}")
 
 
 class BadAnswer(DeskraftError):  # noqa: N818 - named for what the user sees

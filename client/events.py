@@ -162,7 +162,7 @@ class Events(BaseClient):
                 try:
                     found = reader.feed(piece)
                 except TooLong:
-                    raise BadAnswer(f"{url}: a message that no Deskraft node sends") from None
+                    raise BadAnswer(f"{url}: received a message that is not from a Deskraft node") from None
                 for message in found:
                     yield message
 

@@ -53,13 +53,13 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
         if not isinstance(answer, Cluster):
             continue
         if answer.founding != seen.founding and answer.founding and seen.founding:
-            faults.append(f"at {url} answers {answer.node_id} of another cluster or founding")
+            faults.append(f"{answer.node_id} at {url} belongs to another cluster or has another cluster id")
         elif answer.node_id not in answers:
             answers[answer.node_id], servers[answer.node_id] = answer, url
     for id_, url in client.member_urls(seen).items():
         if id_ not in answers:
             faults.append(
-                f"{id_} does not answer: {reported[url] if isinstance(reported[url], str) else 'another member answers there'}"
+                f"{id_} does not answer: {reported[url] if isinstance(reported[url], str) else 'a different member is running at that address'}"
             )
     if not answers:
         return Compared(seen.cluster, 0, {}, faults)
@@ -69,7 +69,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
         if isinstance(found, Receipt):
             digests[id_] = found.digest
         else:
-            faults.append(f"{id_} cannot tell its digest at entry {at}: {found}")
+            faults.append(f"{id_} cannot report its digest at entry {at}: {found}")
     if digest is not None:
         faults += [
             f"{id_} has {digests[id_]} at entry {at}, not {digest}"

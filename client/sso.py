@@ -67,9 +67,7 @@ class SingleSignOn(BaseClient):
             result = await _from_browser(brought, wait_seconds)
         if "code" not in result:
             code = result.get("error", "sso-failed")
-            raise _refused(
-                code, 403, f"Single sign-on has failed ({code}). Try again, or ask an administrator"
-            )
+            raise _refused(code, 403, f"Single sign-on failed ({code}). Try again, or ask an administrator")
         return await self.finish_sso(result["code"], verifier)
 
     async def finish_sso(self, code: str, verifier: str) -> Session:
@@ -155,7 +153,9 @@ async def _from_browser(brought: asyncio.Future[dict[str, str]], wait_seconds: f
     try:
         return await asyncio.wait_for(brought, wait_seconds)
     except TimeoutError:
-        raise _refused("sso-failed", 403, "No browser has come back. It has to run on this machine") from None
+        raise _refused(
+            "sso-failed", 403, "The browser did not complete the sign-on. It must run on this machine"
+        ) from None
 
 
 def _part(text: str) -> str:

@@ -61,7 +61,7 @@ def certs() -> None:
     type=click.Path(path_type=Path),
     default=Path("cluster.yml"),
     show_default=True,
-    help="Whose nodes get certificates.",
+    help="The configuration whose nodes get certificates.",
 )
 @_with_folder
 @context.everywhere

@@ -169,12 +169,14 @@ def node(
         both = {**given, **binds}
         strange = [name for name, value in both.items() if value is not None and name != "--data-dir"]
         if strange or learner:
-            raise click.UsageError(f"{(strange or ['--learner'])[0]} belongs to --join")
+            raise click.UsageError(f"{(strange or ['--learner'])[0]} requires --join")
         _run_founder(
             config_path or Path("cluster.yml"), node_id, data_dir, only_check=check, bundled=not unbundled
         )
     if check or unbundled:
-        raise click.UsageError(f"{'--check' if check else '--unbundled'} is for members of cluster.yml")
+        raise click.UsageError(
+            f"{'--check' if check else '--unbundled'} is only for members listed in cluster.yml"
+        )
     if raft is None or api is None or data_dir is None or secret_file is None:
         missing = [name for name, value in given.items() if value is None]
         raise click.UsageError(f"--join needs {', '.join(missing)} as well")
@@ -225,7 +227,7 @@ def _run_founder(
                 _refuse(no_password)
             if status == 0:
                 terminal.echo(
-                    f"{config_path.name}, the secret, certificates and variables are right for {node_id}."
+                    f"{config_path.name}, the secret, certificates and variables are valid for {node_id}."
                 )
             sys.exit(status)
         if empty and not runner.run(exists(config, node_id)):

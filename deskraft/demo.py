@@ -336,7 +336,7 @@ def stop(children: list[Child], signals: Signals) -> bool:
     while alive := [child for child in children if child.process.poll() is None]:
         if time.monotonic() > give_up_at or signals.count > asked:
             for child in alive:
-                say(f"{child.node_id} does not end; killing it")
+                say(f"{child.node_id} did not stop; killing it")
                 child.process.kill()
                 child.process.wait()
             graceful = False
@@ -357,7 +357,7 @@ def watch(children: list[Child], signals: Signals) -> None:
                 child.reported = True
                 say(f"{child.node_id} {child.ending()}; the end of {child.log}:\n{tail(child.log)}")
                 command = " ".join(str(part) for part in child.process.args)  # type: ignore[union-attr]  # a list, above
-                say(f"it is not started again by itself; to do so: {command}")
+                say(f"it is not restarted automatically; to restart it: {command}")
         if all(child.reported for child in children):
             raise LaunchError("no node is left")
         time.sleep(POLL_SECONDS)
@@ -425,7 +425,7 @@ def add_example(config: Config, password: str | None) -> None:
     assert sample is not None
     if password is None or config.bootstrap.spaces != sample.spaces:
         return
-    say("adding a sample office with its members and bookings")
+    say("adding a sample office with users and bookings")
     servers = [f"http://{node.api}" for node in config.nodes.values()]
     try:
         asyncio.run(furnish(servers, config.bootstrap.admin_login, password))
@@ -474,7 +474,7 @@ def launch(
         say("stopping")
     except LaunchError:
         if made_password is not None and not record.ready_once:
-            say(f"the administrator's password was to be {made_password}")
+            say(f"the generated administrator's password was {made_password}")
         raise
     finally:
         graceful = stop(children, signals)
@@ -502,7 +502,7 @@ def config_or_sample(path: Path) -> Path:
 @click.option("--nodes", type=click.IntRange(3, 5), help="How many nodes. [default: those of cluster.yml]")
 @click.option("--fresh", is_flag=True, help="Start over: remove the data of the nodes first.")
 @click.option("--unbundled", is_flag=True, help="Serve the page's scripts unbundled, for debugging.")
-@click.option("--empty", is_flag=True, help="Leave out the sample office, members and bookings.")
+@click.option("--empty", is_flag=True, help="Leave out the sample office, users and bookings.")
 def demo(config_path: Path, nodes: int | None, fresh: bool, unbundled: bool, empty: bool) -> None:
     """Run a demo cluster on this machine.
 

@@ -80,7 +80,7 @@ def write(
         write_private(environment, f"DESKRAFT_ADMIN_PASSWORD={secrets.token_urlsafe(18)}\n".encode())
         path.write_text(text, encoding="utf-8")
     except ConfigError as error:
-        context.fail(f"these options would give a wrong {error}")
+        context.fail(f"these options would produce an invalid {error}")
     except (AuthorityError, OSError) as error:
         context.fail(str(error))
     terminal.echo(
@@ -101,7 +101,7 @@ def write_registration(path: Path, registration: str, domains: Sequence[str]) ->
             load_config(Path(draft.name))
         path.write_text(text, encoding="utf-8")
     except ConfigError as error:
-        context.fail(f"these options would give a wrong {error}")
+        context.fail(f"these options would produce an invalid {error}")
     except OSError as error:
         context.fail(str(error))
     terminal.echo(f"Wrote the registration rule to {path}. Copy that file to every member.", err=True)

@@ -59,7 +59,7 @@ class AdminRequests:
             await asyncio.sleep(PAUSE_SECONDS)
         if unsure:
             raise OutcomeUnknownError(
-                f"the change may or may not take effect ({why}); ask again to learn which"
+                f"the change may or may not take effect ({why}); repeat the request to find out"
             )
         raise UnavailableError(f"nothing was changed: {why}")
 
@@ -90,4 +90,4 @@ class AdminRequests:
             if leader_id is not None and (leader_id == to if to else leader_id != before):
                 return leader_id
             await asyncio.sleep(PAUSE_SECONDS / 5)
-        raise UnavailableError("leadership was given up, and no other member has taken it yet")
+        raise UnavailableError("the leader stepped down, and no other member has taken over yet")

@@ -349,7 +349,7 @@ class Driver:
             elif now - self._unreachable_since.setdefault(peer_id, now) > REDIAL_AFTER_SECONDS:
                 del self._unreachable_since[peer_id]
                 self._mesh.redial(peer_id)
-                self._mesh.drop(peer_id, "nothing has come over it for a while")
+                self._mesh.drop(peer_id, "it has been idle for too long")
 
     def installed(self) -> None:
         """See `Port`."""
@@ -463,7 +463,7 @@ class Driver:
         if not await asyncio.to_thread(self.writer.close, CLOSE_SECONDS) or hanging:
             # A descriptor that is closed under a write may be another file's when the rest of it is written, and whoever holds the directory
             # next must be the only one who writes there.
-            log.error("the disk does not answer: its files stay open until this process has ended")
+            log.error("the disk is not responding: its files stay open until this process exits")
             return
         self.pipeline.log.close()
         self._disk.close()

@@ -101,7 +101,7 @@ class Bucket:
             if kept.digest() != written:
                 self.remove(name)
         if kept.digest() != written:
-            raise StorageError(f"{self._url} gave {name} back with other bytes than were sent")
+            raise StorageError(f"{self._url} returned {name} with different content than was uploaded")
 
     def fetch(self, name: str, to: Path) -> None:
         """Download a backup."""
@@ -202,7 +202,7 @@ def _credentials(config: S3Config) -> list[str]:
     parser = configparser.ConfigParser(interpolation=None)
     try:
         if path.stat().st_mode & 0o007:
-            raise Mistake(key, f"everybody may read it; run: chmod o-rwx {path}")
+            raise Mistake(key, f"it is world-readable; run: chmod o-rwx {path}")
         parser.read_string(path.read_text(encoding="utf-8"))
     except OSError as error:
         raise Mistake(key, f"{path} cannot be read: {error.strerror}") from None

@@ -83,7 +83,7 @@ def skip_options(steps: Iterable[Step]) -> str:
 def advice(step: Step) -> str:
     """What an operator does about a step that stops the nodes."""
     if not step.can_be_skipped:
-        return f"This part of an entry cannot be skipped: install a corrected program ({RUNBOOK})"
+        return f"This part of an entry cannot be skipped: install a release that fixes the bug ({RUNBOOK})"
     return (
         "If every node stops here, stop them all and run, with one --from for each member's folder: "
         f"deskraft cluster recover --from DIR --config cluster.yml {skip_options([step])} ({RUNBOOK})"

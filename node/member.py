@@ -61,7 +61,7 @@ REST_PROBE_SECONDS = 3.0  # while nothing is written
 LAG_LIMIT_ENTRIES = 1_000  # beyond it: not ready
 HAND_OVER_SECONDS = 2.0  # beyond it: the leader stops without having handed over
 SILENT_SECONDS = 1.0  # of the disk, after which this node takes no requests that rest on it
-DISK_IS_SILENT = "the disk of this node does not answer"
+DISK_IS_SILENT = "the disk of this node is not responding"
 
 
 class Member:
@@ -280,7 +280,7 @@ class Member:
         self._refuse_what_cannot_be()
         pipeline = self._driver.pipeline
         if pipeline.congested:
-            raise OverloadedError("too much waits for the disk of this node")
+            raise OverloadedError("too many writes are waiting for this node's disk")
         version = pipeline.core.state.version
         if (later := needed(command, version)) > version:
             raise NotYetError(later, upgrades.waits_for(self._driver.core, later))
@@ -487,7 +487,7 @@ class Member:
             return core.alarm
         if core.leader_id is None:
             if others := sorted(self._driver.other_rules):
-                return f"another program runs on {', '.join(others)}: run releases on every node that work together"
+                return f"an incompatible build runs on {', '.join(others)}: install compatible releases on all nodes"
             return core.birth.why_waiting() or "no leader is known"
         if not core.state.born:
             return "the cluster has not been bootstrapped yet"
@@ -495,7 +495,7 @@ class Member:
         if lag > LAG_LIMIT_ENTRIES:
             return f"this node is {lag} entries behind"
         if not self._reads_work(time.monotonic()):
-            return "no linearizable read has succeeded lately"
+            return "no linearizable read has succeeded recently"
         index_is_overdue = (
             not self.archive.has_redacted(core.state)
             and core.now_ms() > core.state.archive.mark.redacted_at_ms + FORGOTTEN_WITHIN_MS
@@ -593,5 +593,5 @@ def _failure(failure: Failure) -> Exception:
     if failure == "overloaded":
         return OverloadedError("the command could not start in time: too many others are waiting")
     if failure == "no-room":
-        return NoRoomError("fewer than a quorum of the members have their reserve of disk")
-    return UnavailableError("no leader took the command in time")
+        return NoRoomError("fewer than a quorum of the members have enough free disk space")
+    return UnavailableError("no leader accepted the command in time")

@@ -451,10 +451,10 @@ class Pipeline:
         if core.guard.leading and core.may_grow() != self._grows:
             self._grows = not self._grows
             if self._grows:
-                self._port.note("a quorum has its reserve of disk again: everything is taken")
+                self._port.note("a quorum has enough free disk space again: all writes are accepted")
             else:
                 self._port.alarm(
-                    "fewer than a quorum of the members have their reserve of disk: nothing that would grow is taken"
+                    "fewer than a quorum of the members have enough free disk space: writes that add data are rejected"
                 )
 
     def _measure_room(self) -> Sequence:

@@ -35,11 +35,11 @@ class NotYetError(UnavailableError):
 
     def __init__(self, version: int, members: list[str]) -> None:
         what = (
-            f"{', '.join(members)} to run a newer program"
+            f"{', '.join(members)} to run a newer release"
             if members
-            else "its leader, or an administrator who holds it"
+            else "its leader, or for an administrator to release the upgrade hold"
         )
-        super().__init__(f"this needs version {version} of the cluster, which waits for {what}")
+        super().__init__(f"this needs cluster version {version}, and the upgrade is waiting for {what}")
         self.members = members
 
 

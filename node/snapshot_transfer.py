@@ -169,7 +169,7 @@ class SnapshotSender:
         ):
             return
         if message.offset_bytes < 0:
-            raise ProtocolError("snapshot wanted from before its beginning")
+            raise ProtocolError("a peer requested a snapshot chunk at a negative offset")
         fetch = self._fetches.get(peer_id)
         if fetch is None or fetch.name != message.name:
             fetch = self._fetches[peer_id] = _Fetch(message.name, message.offset_bytes, now)

@@ -349,13 +349,14 @@ class UnknownVersionError(Exception):
     def __init__(self, version: int, versions: range) -> None:
         if version >= versions.stop:
             text = (
-                f"the cluster works by version {version}, and this program knows none after {versions[-1]}: install the one that the other "
-                "members run (deskraft cluster status names it) and start again over the same folder"
+                f"the cluster runs version {version}, and this release supports up to {versions[-1]}: install "
+                "the release that the other members run (deskraft cluster status shows it) and restart with "
+                "the same folder"
             )
         else:
             text = (
-                f"this is of version {version}, and this program begins with {versions[0]}: start a release between the two first "
-                "(CHANGELOG.md says which versions each one runs)"
+                f"the data has version {version}, and this release supports {versions[0]} or later: start an "
+                "intermediate release first (CHANGELOG.md lists the versions that each one supports)"
             )
         super().__init__(text)
 

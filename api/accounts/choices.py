@@ -100,7 +100,7 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
 async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.Response:
     seats = tuple((each.space_id, each.seat_id) for each in body.seats)
     if len(set(seats)) < len(seats):
-        raise Refusal("invalid-body", errors=[("/seats", "a seat is named more than once")])
+        raise Refusal("invalid-body", errors=[("/seats", "contains the same seat twice")])
     state = await context.read_state()
     user_id = context.user_of(state, context.identity()).id
     if any(is_hidden(state, user_id, *seat) for seat in seats):
@@ -145,7 +145,7 @@ def _person(state: State, user_id: str) -> PersonView:
 async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Response:
     """Exact logins only.
 
-    Unless anybody may register, a member can add only people whom they can already see: those who share their location with the
+    Unless registration is open, a user can add only people whom they can already see: those who share their location with the
     caller, follow them, or have named them as a deputy. Any other login gets the same response as an unknown one.
     """
     try:
@@ -153,7 +153,9 @@ async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Respo
     except Refusal as refusal:
         if refusal.code != "user-not-found" or why_not(context.services.replica.state, b"") is None:
             raise
-        detail = "Nobody with that login is visible to you. Check it, or ask them to show you where they sit."
+        detail = (
+            "No user with that login is visible to you. Check the login, or ask them to share where they sit."
+        )
         raise Refusal(refusal.code, detail) from None
 
 
@@ -190,7 +192,7 @@ async def set_colleagues(context: RequestContext, body: ColleaguesBody) -> web.R
     except Refusal as refusal:
         if refusal.code != "user-not-found":
             raise
-        raise Refusal(refusal.code, "Nobody with that login shows you where they sit.") from None
+        raise Refusal(refusal.code, "No user with that login shares where they sit with you.") from None
 
 
 async def _name_people(
@@ -208,7 +210,7 @@ async def _name_people(
             if user is None or not _may_name(context, state, user.id, command):
                 return None
             if user.id == own_id or user.id in ids:
-                reason = "is you" if user.id == own_id else "stands there more than once"
+                reason = "must not be your own login" if user.id == own_id else "is listed twice"
                 raise Refusal("invalid-body", errors=[(f"/logins/{number}", reason)])
             ids.append(user.id)
         return command(tuple(ids))

@@ -59,7 +59,7 @@ async def grant(context: RequestContext, _: None) -> web.Response:
     form, services = dict(pairs), context.services
     if "grant_type" not in form or len(form) < len(pairs):
         raise _refusal(
-            "invalid_request", "Send a form with grant_type=client_credentials, and no field twice."
+            "invalid_request", "Send a form with grant_type=client_credentials and no duplicate fields."
         )
     if form["grant_type"] != "client_credentials":
         raise _refusal("unsupported_grant_type", "Only grant_type=client_credentials is supported.")
@@ -80,7 +80,7 @@ async def grant(context: RequestContext, _: None) -> web.Response:
         raise _refusal("unauthorized_client", "The owner of the token has to add a second factor first.")
     scopes = sorted(set(form.get("scope", "").split() or token.scopes))
     if not all(covers(token.scopes, each) for each in scopes):
-        raise _refusal("invalid_scope", f"Ask for some of these scopes: {' '.join(token.scopes)}.")
+        raise _refusal("invalid_scope", f"Request one or more of these scopes: {' '.join(token.scopes)}.")
     if token.has_role and not replace(token, scopes=tuple(scopes)).has_role:
         # `apply` authorises by the stored token, so the JWT would have undeclared administrator rights.
         raise _refusal(

@@ -62,7 +62,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/admin/groups/{group_id}",
-    "A group and who is in it",
+    "Get a group and its members",
     {200: MembersView},
     problems=("forbidden", "not-found"),
 )
@@ -127,9 +127,9 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
     """All changes apply or none. Existing bookings stay."""
     named = (*body.add, *body.remove)
     if len(set(named)) < len(named):
-        raise Refusal("invalid-body", errors=[("/add", "somebody is named more than once")])
+        raise Refusal("invalid-body", errors=[("/add", "contains the same user twice")])
     if len(named) > MAX_GROUP_CHANGES:
-        raise Refusal("invalid-body", errors=[("/add", f"more than {MAX_GROUP_CHANGES} people are named")])
+        raise Refusal("invalid-body", errors=[("/add", f"must contain at most {MAX_GROUP_CHANGES} users")])
     command = ChangeGroup(_group_id(context), body.add, body.remove)
     outcome = await submit(context, command, body, translate=_refusal)
     return empty_answer(outcome.index)

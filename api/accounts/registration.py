@@ -69,7 +69,7 @@ class InviteBody(Body, frozen=True, omit_defaults=True):
     address: Annotated[
         Address | None, Meta(description="Where to email it; null if you share the link yourself.")
     ] = None
-    language: Annotated[Language, Meta(description="Of the mail.")] = "en"
+    language: Annotated[Language, Meta(description="The language of the email.")] = "en"
     display_name: DisplayName | None = None
     staff_of: Annotated[
         tuple[Name, ...],
@@ -78,7 +78,7 @@ class InviteBody(Body, frozen=True, omit_defaults=True):
 
 
 class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
-    """The email address of somebody who wants an account."""
+    """The email address of a person who wants an account."""
 
     address: Address
     language: Language = "en"
@@ -175,10 +175,12 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
 async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     state, _user = await require_admin(context)
     if body.uses > 1 and (body.role == "admin" or body.address is not None):
-        raise Refusal("invalid-body", errors=[("/uses", "must be 1 for an administrator, and for a mail")])
+        raise Refusal(
+            "invalid-body", errors=[("/uses", "must be 1 when inviting an administrator or sending an email")]
+        )
     name = display_name_of(body.display_name)
     if body.uses > 1 and (body.staff_of or name):
-        raise Refusal("invalid-body", errors=[("/uses", "must be 1 for staff, and with a name")])
+        raise Refusal("invalid-body", errors=[("/uses", "must be 1 when inviting staff or setting a name")])
     if body.address is not None:
         _refuse_odd(body.address)
         if not sends_mail(state):
@@ -235,7 +237,7 @@ async def withdraw(context: RequestContext, _: None) -> web.Response:
 
 def _refuse_odd(address: str) -> None:
     if not is_address(address):
-        raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
+        raise Refusal("invalid-body", errors=[("/address", "is not a valid email address")])
 
 
 def _view(

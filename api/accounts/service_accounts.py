@@ -23,7 +23,7 @@ from deskraft.wire.accounts import NewAccessTokenView, ServiceAccountsView, Serv
 
 
 class ServiceAccountBody(Body, frozen=True):
-    """An account for a program. Tokens with `admin:` scopes need the role `admin`."""
+    """An account for an API client. Tokens with `admin:` scopes need the role `admin`."""
 
     login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
     description: Annotated[str, Meta(max_length=200)] = ""

@@ -49,12 +49,12 @@ Text = Annotated[str, Meta(min_length=1, max_length=200)]
 class ProviderBody(Body, frozen=True, omit_defaults=True):
     """All settings of an identity provider."""
 
-    name: Annotated[Text, Meta(description="On its button.")]
+    name: Annotated[Text, Meta(description="The label of its sign-in button.")]
     issuer: Text
     client_id: Text
     client_secret: Annotated[
         Annotated[str, Meta(max_length=oidc.MAX_CLIENT_SECRET_CHARACTERS)] | None,
-        Meta(description="Null: as before. Empty: a public client."),
+        Meta(description="Null keeps the current value. Empty for a public client."),
     ] = None
     scopes: Annotated[tuple[Text, ...], Meta(max_length=oidc.MAX_SCOPES)] = DEFAULT_SCOPES
     login_claim: Text = "preferred_username"
@@ -68,24 +68,28 @@ class ProviderBody(Body, frozen=True, omit_defaults=True):
     ] = ""
     groups: Annotated[
         dict[str, Text],
-        Meta(max_length=MAX_GROUPS, description="By the id of a group here: its name at the provider."),
+        Meta(
+            max_length=MAX_GROUPS, description="Maps the id of a Deskraft group to its name at the provider."
+        ),
     ] = {}  # noqa: RUF012 - msgspec copies it
     first_login: FirstLogIn = "by-registration"
     session_hours: Annotated[int, Meta(ge=1, le=oidc.MAX_SESSION_HOURS)] = oidc.DEFAULT_SESSION_HOURS
     verified_claim: Annotated[
         Annotated[str, Meta(max_length=200)] | None,
         Meta(
-            description="Says that the address is verified. Empty: `mail_claim` with `_verified`. Null: as before."
+            description="The claim that marks the address as verified. Empty: `mail_claim` with `_verified`. Null keeps the current value."
         ),
     ] = None
     trusted_domains: Annotated[
         Annotated[tuple[Annotated[str, Meta(max_length=253)], ...], Meta(max_length=MAX_MAIL_DOMAINS)] | None,
-        Meta(description="Addresses in these count as verified without that claim. Null: as before."),
+        Meta(
+            description="Addresses in these domains count as verified without that claim. Null keeps the current value."
+        ),
     ] = None
 
 
 class BreakGlassBody(Body, frozen=True):
-    """The only administrators who may log in by password. If the list is empty, everybody may."""
+    """The only administrators who may log in by password. If the list is empty, all users may."""
 
     logins: Annotated[tuple[Text, ...], Meta(max_length=MAX_BREAK_GLASS)]
 
@@ -217,7 +221,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.delete(
     "/api/v1/admin/sso/providers/{provider}/users/{user_id}",
-    "Unlink somebody's account",
+    "Unlink a user's account",
     {204: None},
     problems=("forbidden", "last-way-in"),
     step_up="log",
@@ -239,7 +243,7 @@ async def unlink(context: RequestContext, _: None) -> web.Response:
     example={"logins": []},
 )
 async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.Response:
-    """Only the listed administrators can log in by password. An empty list allows everybody."""
+    """Only the listed administrators can log in by password. An empty list allows all users."""
     state, _user = await require_admin(context)
     ids = tuple(state.accounts.users_by_login.get(canonical_login(each)[1], "") for each in body.logins)
     if not all(ids):

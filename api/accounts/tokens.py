@@ -58,7 +58,12 @@ async def make(context: RequestContext, body: TokenBody) -> web.Response:
     if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
         raise Refusal(
             "invalid-body",
-            errors=[("/space_ids", f"cannot limit {', '.join(unbounded)}: make another token for that")],
+            errors=[
+                (
+                    "/space_ids",
+                    f"cannot restrict {', '.join(unbounded)}: create a separate token for those scopes",
+                )
+            ],
         )
     secrets = context.services.token_secrets
     token_id = uuid7(context.services.replica.now_ms())

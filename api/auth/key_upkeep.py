@@ -38,7 +38,7 @@ async def encrypted(services: Services, plain: bytes, label: str, timeout_second
     box = data_keys.encrypt(services.secret, services.replica.state, plain, label)
     if box is None:
         raise UnavailableError(
-            "the secret file of this node does not open the data key: run deskraft cluster doctor"
+            "this node's secret file cannot decrypt the data key: run deskraft cluster doctor"
         )
     return box
 

@@ -165,7 +165,7 @@ class LoginThrottle:
                 timeout_seconds=timeout_seconds,
             )
         except OutcomeUnknownError as error:
-            raise UnavailableError("no leader admitted the log-in in time") from error
+            raise UnavailableError("timed out waiting for a leader to admit the log-in") from error
         return outcome.ok
 
     def _refuse_early(self, keys: tuple[str, ...]) -> None:

@@ -58,14 +58,14 @@ def refuse_weak(
 def _breach(password: str, path: Path | None) -> str:
     try:
         return (
-            "is known from a data breach, so it is easy to guess"
+            "has appeared in a data breach, so it is easy to guess"
             if path and is_breached(path, password)
             else ""
         )
     except (OSError, ValueError) as error:
         logging.getLogger("deskraft.node").warning("event=breached-passwords-unreadable why=%r", str(error))
         raise Refusal(
-            "unavailable", "This node cannot read its list of breached passwords. Tell the operator."
+            "unavailable", "This node cannot read its list of breached passwords. Contact the operator."
         ) from error
 
 

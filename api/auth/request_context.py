@@ -109,7 +109,7 @@ class RequestContext(HttpContext):
             raise Refusal("unauthenticated")
         scope = scope_of(self.call.method, self.call.path)
         if scope == NEVER:
-            raise Refusal("not-in-scope", "This is for people who have logged in, not for programs.")
+            raise Refusal("not-in-scope", "This requires a user session. Access tokens are not accepted.")
         if not covers(identity.scopes, scope):
             raise Refusal(
                 "not-in-scope", f"The access token needs the scope {scope}.", members={"scope": scope}
@@ -238,7 +238,7 @@ class RequestContext(HttpContext):
             wait_ms = state.idempotency.next_key_ends_ms(scope) - self.services.replica.now_ms()
             seconds = max(1, math.ceil(wait_ms / 1000))
             detail = (
-                f"The oldest of them ends in {seconds} seconds. Without a key the request is carried out."
+                f"The oldest key expires in {seconds} seconds. Requests without a key are still accepted."
             )
             raise Refusal("too-many-keys", detail, headers={"Retry-After": str(seconds)})
 

@@ -38,7 +38,9 @@ async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
         await context.services.replica.read_index(context.remaining_seconds())
         named = await _spaces_of(context, body)
     if not named or any(each not in context.token_spaces for each in named):
-        detail = f"The access token is only for requests that name one of its spaces: {', '.join(context.token_spaces)}."
+        detail = (
+            f"The access token is restricted to requests for these spaces: {', '.join(context.token_spaces)}."
+        )
         raise Refusal("not-in-scope", detail, members={"space_ids": list(context.token_spaces)})
 
 

@@ -60,9 +60,10 @@ class AssignBody(ConsentBody, frozen=True, omit_defaults=True, kw_only=True):
     seat_id: Name
     user_id: Name
     first: Date = field(name="from")
-    until: Annotated[Date | None, Meta(description="The last date. Left out: no end.")] = None
+    until: Annotated[Date | None, Meta(description="The last date. Omit it for no end date.")] = None
     weekdays: Annotated[
-        Annotated[list[Weekday], Meta(min_length=1, max_length=7)] | None, Meta(description="Left out: all.")
+        Annotated[list[Weekday], Meta(min_length=1, max_length=7)] | None,
+        Meta(description="Defaults to all."),
     ] = None
 
 
@@ -76,7 +77,7 @@ class DateRangeBody(Body, frozen=True, omit_defaults=True):
     """Local dates, both included."""
 
     first: Date
-    last: Annotated[Date | None, Meta(description="Left out: only `first`.")] = None
+    last: Annotated[Date | None, Meta(description="Defaults to `first`.")] = None
 
 
 CALLS = Routes()
@@ -101,7 +102,7 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
     if last < first:
         raise Refusal("invalid-body", errors=[("/until", "must not be before `from`")])
     if not weekdays & weekdays_between(first, last):
-        raise Refusal("invalid-body", errors=[("/weekdays", "none of them lies between `from` and `until`")])
+        raise Refusal("invalid-body", errors=[("/weekdays", "must include a day between `from` and `until`")])
     replica = context.services.replica
 
     def build_command(state: State) -> AssignSeat | None:
@@ -185,7 +186,7 @@ async def shorten(context: RequestContext, body: ShortenBody) -> web.Response:
     example=_DAYS_EXAMPLE,
 )
 async def release(context: RequestContext, body: DateRangeBody) -> web.Response:
-    """For its holder, their deputies and staff. The waitlist is served first; then anybody can book those days."""
+    """For its holder, their deputies and staff. The waitlist is served first; then any user can book those days."""
     return await _changed(context, ReleaseDays(*_ids(context), *_days_of(body)), body)
 
 
@@ -261,6 +262,6 @@ def _days_of(body: DateRangeBody) -> tuple[int, int]:
     first = _day_of(body.first, "/first")
     last = first if body.last is None else _day_of(body.last, "/last")
     if not 0 <= last - first < MAX_RELEASED_DAYS:
-        reason = f"must be `first` or a later date, {MAX_RELEASED_DAYS} days in all at most"
+        reason = f"must be `first` or a later date, and span at most {MAX_RELEASED_DAYS} days"
         raise Refusal("invalid-body", errors=[("/last", reason)])
     return first, last

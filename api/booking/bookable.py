@@ -39,7 +39,7 @@ FOR_WHAT = (
     id_parameter("user_id", "Apply this user's limits. For staff and the user's deputies."),
     _flag("guest", "Apply a guest's limits. For staff."),
     id_parameter("booking_id", "Other seats to which this booking can move."),
-    _flag("explain", "When a rule forbids that time, answer with its refusal instead of an empty list."),
+    _flag("explain", "If a rule forbids that time, return its error instead of an empty list."),
 )
 
 
@@ -56,7 +56,7 @@ def purpose_of(state: State, query: Mapping[str, Any], reader_id: str, space: Sp
     """Read the parameters `FOR_WHAT`. Raises `Refusal`."""
     named = [name for name in ("user_id", "guest", "booking_id") if query.get(name)]
     if len(named) > 1:
-        raise parameter_refusal(named[1], f"stands beside {named[0]}")
+        raise parameter_refusal(named[1], f"cannot be combined with `{named[0]}`")
     user_id = GUEST if query.get("guest") else query.get("user_id", reader_id)
     if named == ["booking_id"]:
         booking = booking_for(state, reader_id, query["booking_id"]) if reader_id else None

@@ -24,7 +24,7 @@ class GraceBody(Body, frozen=True):
     """The check-in grace period."""
 
     grace_minutes: Annotated[
-        int, Meta(ge=0, le=MAX_GRACE_MINUTES, description="After the start; 0: nobody has to check in.")
+        int, Meta(ge=0, le=MAX_GRACE_MINUTES, description="Minutes after the start; 0 turns check-in off.")
     ]
 
 

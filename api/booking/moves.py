@@ -69,7 +69,7 @@ CALLS = Routes()
 async def move(context: RequestContext, body: MoveBody) -> web.Response:
     booking_id = context.request.match_info["booking_id"]
     if body == MoveBody():
-        raise Refusal("invalid-body", errors=[("", "says nothing that would change")])
+        raise Refusal("invalid-body", errors=[("", "contains no changes")])
     stays = body.date is None and body.time is None and body.starts_at is None
     start = None if stays else parse_start(body.starts_at, body.date, body.time)
     expected = context.if_match()
@@ -99,7 +99,7 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
         user = context.user_of(replica.state, context.identity())
         raise Refusal(too_late(await visible_booking(replica, user, booking_id))) from None
     if outcome.code == "booking-changed" and expected is not None:
-        raise Refusal("revision-changed", "The booking has changed meanwhile.")
+        raise Refusal("revision-changed", "The booking was changed by another request.")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     booking = outcome.result
@@ -129,8 +129,8 @@ def slots_of(length: int, space: Space) -> int:
     slots, rest = divmod(length, space.slot_cells)
     if rest:
         detail = (
-            f"The booking lasts {length * CELL_MINUTES} minutes, and the slots of the space last {space.slot_minutes} by now. "
-            "Say how many of them it should have at the new time."
+            f"The booking lasts {length * CELL_MINUTES} minutes, but the space now has slots of "
+            f"{space.slot_minutes}. Set `slots` for the new time."
         )
         raise Refusal("off-grid", detail, errors=[("/slots", "is missing")])
     return slots

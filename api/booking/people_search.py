@@ -42,7 +42,7 @@ async def person(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.get(
     "/api/v1/people",
-    "Find members by name, for staff",
+    "Find users by name, for staff",
     {200: PeopleView},
     query=(SEARCH,),
     problems=("forbidden",),
@@ -86,7 +86,7 @@ async def _state_for_staff(context: RequestContext) -> State:
     state = await context.read_state()
     user = context.user_of(state, identity)
     if not staff_of(state, user.id) and user.role != "admin":
-        raise Refusal("forbidden", "Only staff and administrators may ask this.")
+        raise Refusal("forbidden", "Only staff and administrators may do this.")
     return state
 
 

@@ -72,7 +72,7 @@ def _parse_slots(text: str) -> int:
 
 def _parse_part(text: str) -> str:
     if not 0 < len(text) <= MAX_TITLE_CHARACTERS:
-        raise parameter_refusal("part", "is not a part of a day")
+        raise parameter_refusal("part", "is not a valid day part")
     return text
 
 
@@ -105,7 +105,7 @@ def _parse_login(text: str) -> str:
 
 NEAR = Parameter(
     "near",
-    "The login of somebody who shares their location with me. If they are in then, the nearest seats come first.",
+    "The login of a user who shares their location with me. If they are in then, the nearest seats come first.",
     {"type": "string", "minLength": 1, "examples": ["bob"]},
     _parse_login,
 )
@@ -184,9 +184,9 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     reader_id = context.user_of(state, identity).id if identity else ""
     query = context.query
     if ("time" in query) == ("part" in query):
-        raise parameter_refusal("time", "or part is needed, and not both")
+        raise parameter_refusal("time", "give exactly one of `time` and `part`")
     if "part" in query and "slots" in query:
-        raise parameter_refusal("slots", "stands beside part")
+        raise parameter_refusal("slots", "cannot be combined with `part`")
     if "space_id" in query:
         space = state.spaces.by_id.get(query["space_id"])
         if space is None or is_retired(state, space.id):

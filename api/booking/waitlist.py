@@ -81,7 +81,7 @@ CALLS = Routes()
 async def join(context: RequestContext, body: JoinBody) -> web.Response:
     if body.seat_id is not None and (body.attributes or body.fields):
         pointer = "/attributes" if body.attributes else "/fields"
-        raise Refusal("invalid-body", errors=[(pointer, "stands beside seat_id")])
+        raise Refusal("invalid-body", errors=[(pointer, "cannot be combined with `seat_id`")])
     start = parse_start(body.starts_at, body.date, body.time)
     outcome = await execute_resolved(
         context, body, lambda state: _joining(context, state, body, start), "unknown-space"

@@ -33,7 +33,7 @@ CALLS = Routes()
     compressed=True,
 )
 async def who_is_in(context: RequestContext, _: None) -> web.Response:
-    """Lists other users who share their location with the caller; nobody in an `anonymous` space, or in a zone hidden from the caller."""
+    """Lists other users who share their location with the caller, except in an `anonymous` space or in a zone hidden from the caller."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)

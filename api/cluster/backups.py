@@ -56,7 +56,7 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     if services.concurrency.backup:
         raise Refusal(
             "overloaded",
-            "Another backup is being fetched from this node. Ask another node, or try again later.",
+            "Another backup is being downloaded from this node. Try another node, or try again later.",
         )
     for segment in services.replica.statistics().archive_damaged:  # a stream that is cut cannot say why
         await services.replica.archive.segment(services.replica.state.archive.view(), segment)
@@ -88,6 +88,6 @@ async def _paced(concurrency: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -
                 yield piece
             await asyncio.sleep(PAUSE_SECONDS)
     except UnavailableError as error:
-        raise ConnectionError(f"the backup was cut short: {error}") from None
+        raise ConnectionError(f"the backup was interrupted: {error}") from None
     finally:
         concurrency.backup = False

@@ -1,4 +1,4 @@
-"""Giving up a segment of the archive of which no member has a sound copy, so that snapshots, backups and new members work again."""
+"""Giving up a segment of the archive of which no member has an intact copy, so that snapshots, backups and new members work again."""
 
 from __future__ import annotations
 
@@ -30,7 +30,9 @@ class GiveUpSegmentBody(Body, frozen=True):
     segment: Annotated[
         int, Meta(ge=0, description="The number in the name of its file: 7 for archive-00000007.arc.")
     ]
-    force: Annotated[bool, Meta(description="Also if an unreachable member may have a sound copy.")] = False
+    force: Annotated[
+        bool, Meta(description="Proceed even if an unreachable member may have an intact copy.")
+    ] = False
 
 
 CALLS = Routes()
@@ -48,7 +50,7 @@ CALLS = Routes()
 async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Response:
     """Drop all bookings of a segment from history, reports and later backups, on every member. It cannot be undone.
 
-    Refused while this node or a reachable member has a sound copy.
+    Refused while this node or a reachable member has an intact copy.
     """
     await require_admin(context)
     replica, segment = context.services.replica, body.segment
@@ -61,7 +63,7 @@ async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Respo
     elif segment not in replica.state.archive.lost:
         raise Refusal(
             "segment-not-lost",
-            f"{name_of(segment)} is sound on {context.services.node_id}. Other members fetch it from there.",
+            f"{name_of(segment)} is intact on {context.services.node_id}. Other members fetch it from there.",
         )
     lost = replica.state.archive.lost[segment]
     return json_answer(GivenUpSegmentView(segment, name_of(segment), lost.count), context.index)
@@ -78,7 +80,7 @@ async def _has_no_sound_copy(context: RequestContext, body: GiveUpSegmentBody) -
             if unasked and not body.force:
                 raise Refusal(
                     "segment-not-lost",
-                    f"Unreachable members may have a sound copy: {names}. Start them, or repeat with force.",
+                    f"Unreachable members may have an intact copy: {names}. Start them, or repeat with force.",
                 )
             return True
         if context.remaining_seconds() < POLL_SECONDS + COMMIT_SECONDS:

@@ -68,7 +68,7 @@ def render(
         ("commands_applied_total", "counter", "Commands applied.", statistics.commands_applied),
         ("snapshots_written_total", "counter", "Snapshots written.", statistics.snapshots_written),
         ("snapshots_installed_total", "counter", "Snapshots from a leader.", statistics.snapshots_installed),
-        ("elections_total", "counter", "Elections begun here.", statistics.elections),
+        ("elections_total", "counter", "Elections started by this node.", statistics.elections),
         ("leader_changes_total", "counter", "Changes of leader seen.", statistics.leader_changes),
         ("read_rounds_total", "counter", "Rounds that confirmed reads.", statistics.read_rounds),
         ("commands_pending", "gauge", "Commands waiting for their outcome.", statistics.commands_pending),
@@ -90,10 +90,15 @@ def render(
         ),
         ("archive_missing_rows", "gauge", "Rows still to be fetched.", statistics.archive_missing_rows),
         ("archive_fetched_segments_total", "counter", "Files fetched.", statistics.archive_fetched_segments),
-        ("disk_free_bytes", "gauge", "Room left on the disk of data_dir.", statistics.disk_free_bytes),
-        ("disk_reserve_bytes", "gauge", "Room that should be left.", statistics.disk_reserve_bytes),
-        ("disk_low", "gauge", "Whether less than the reserve is left.", int(statistics.disk_low)),
-        ("no_room", "gauge", "Whether a quorum lacks its reserve.", int(not statistics.may_grow)),
+        ("disk_free_bytes", "gauge", "Free space on the disk of data_dir.", statistics.disk_free_bytes),
+        ("disk_reserve_bytes", "gauge", "Disk space to keep in reserve.", statistics.disk_reserve_bytes),
+        ("disk_low", "gauge", "Whether free disk space is below the reserve.", int(statistics.disk_low)),
+        (
+            "no_room",
+            "gauge",
+            "Whether fewer than a quorum of members have their disk reserve.",
+            int(not statistics.may_grow),
+        ),
         ("clock_skew_seconds", "gauge", "Node's clock minus the median.", statistics.clock_skew_seconds),
     ):
         lines += value_lines(f"deskraft_{name}", kind, text, value)
@@ -120,7 +125,7 @@ def render(
     ):
         lines += value_lines(name, "gauge", text, value)
     name, versions = "deskraft_build_info", f"{PROGRAM.versions[0]}-{PROGRAM.versions[-1]}"
-    lines += header_lines(name, "gauge", "The program, and the versions of the rules that it can run.")
+    lines += header_lines(name, "gauge", "The release, and the cluster versions that it supports.")
     lines += [f'{name}{{version="{PROGRAM.name}",rules="{versions}",python="{platform.python_version()}"}} 1']
     required = int(PEER_TLS in replica.state.cluster_flags)
     lines += value_lines(
@@ -248,7 +253,7 @@ def _cluster_lines(status: ClusterStatus) -> list[str]:
         "Whether the node knows a leader.",
         int(status.leader_id is not None),
     )
-    lines += value_lines("deskraft_cluster_version", "gauge", "Active version of the rules.", status.version)
+    lines += value_lines("deskraft_cluster_version", "gauge", "Active cluster version.", status.version)
     name = "deskraft_peer_lag_entries"
     lines += header_lines(name, "gauge", "Committed entries that a reachable member lacks; on the leader.")
     lines += [
@@ -256,7 +261,9 @@ def _cluster_lines(status: ClusterStatus) -> list[str]:
         for member in status.members
         if status.role == "leader" and member.reachable and member.match_index is not None
     ]
-    lines += header_lines("deskraft_peer_reachable", "gauge", "Whether a peer was heard lately, by member.")
+    lines += header_lines(
+        "deskraft_peer_reachable", "gauge", "Whether a peer was heard from recently, by member."
+    )
     lines += [
         f'deskraft_peer_reachable{{member="{member.id}"}} {int(member.reachable)}'
         for member in status.members

@@ -42,7 +42,7 @@ def _parse_as_of(text: str) -> int:
 
 AS_OF = Parameter(
     "as_of",
-    "Answer as of this log index.",
+    "Return the state as of this log index.",
     {"type": "integer", "minimum": 0},
     _parse_as_of,
 )
@@ -62,7 +62,7 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
     replica = context.services.replica
     index = _index(context.request.match_info["index"])
     if index is None:
-        raise Refusal("not-found", "An index is a whole number.")
+        raise Refusal("not-found", "The index must be an integer.")
     digest = replica.receipt(index)
     if digest is None:
         raise _out_of_reach(index, replica.oldest_receipt, replica.applied_index)
@@ -82,7 +82,7 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
 )
 async def seat_day(context: RequestContext, _: None) -> web.Response:
     """Adjacent bookings are merged, and owners are not shown. A node remembers only recent changes since its start or last installed
-    snapshot; another may remember more. A seat of a hidden zone needs the token of somebody who may book there.
+    snapshot; another may remember more. A seat of a hidden zone needs the token of a user who may book there.
     """
     state = await context.read_state()
     index = context.query.get("as_of", context.index)
@@ -130,5 +130,11 @@ def runs_of(bits: int) -> list[tuple[int, int]]:
 
 def _out_of_reach(index: int, oldest: int, newest: int) -> Refusal:
     if index > newest:
-        return Refusal("not-applied-yet", f"This node has applied {newest}.", members={"newest": newest})
-    return Refusal("forgotten", f"This node remembers from {oldest} on.", members={"oldest": oldest})
+        return Refusal(
+            "not-applied-yet",
+            f"This node has applied entries up to index {newest}.",
+            members={"newest": newest},
+        )
+    return Refusal(
+        "forgotten", f"The oldest index that this node retains is {oldest}.", members={"oldest": oldest}
+    )

@@ -62,13 +62,13 @@ async def take_up(services: Services) -> ReloadView:
         # Nothing is awaited until all of it is in force.
         if lost := _lost_by(services, secret):
             raise _refused(
-                f"the secret file does not open the data keys {', '.join(lost)}: keep the old line beside the new one until "
-                "deskraft key list says current. To give them up, restart the node"
+                f"the secret file cannot decrypt the data keys {', '.join(lost)}: keep both the old and the "
+                "new line until deskraft key list shows current. To abandon those keys, restart the node"
             )
         if certificates.peers is not None and (
             in_clear := services.replica.use_certificate(certificates.peers)
         ):
-            text = f"not linked by TLS in both directions: {', '.join(in_clear)}. Keep mode: accept until they are"
+            text = f"not connected by TLS in both directions: {', '.join(in_clear)}. Keep mode: accept until they are"
             raise _refused(f"cluster.yml: peer_tls.mode: {text}")
         renewed = certificates.differing_from(services.certificates)
         services.certificates = certificates

@@ -38,7 +38,7 @@ class BackupScheduleBody(Struct, frozen=True, forbid_unknown_fields=True):
     """The schedule of backups: their interval, their folder, and how many are kept."""
 
     every_minutes: Annotated[int, Meta(ge=MIN_BACKUP_MINUTES, le=MAX_BACKUP_MINUTES)]
-    keep: Annotated[int, Meta(ge=1, le=MAX_BACKUPS_KEPT, description="How many are kept there.")]
+    keep: Annotated[int, Meta(ge=1, le=MAX_BACKUPS_KEPT, description="The number of backups to keep.")]
     folder: Annotated[
         str,
         Meta(
@@ -62,7 +62,7 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
     ] = UNSET
     mail_domains: Annotated[tuple[MailDomain, ...], Meta(max_length=MAX_MAIL_DOMAINS)] | UnsetType = UNSET
     registrations_per_network: (
-        Annotated[int, Meta(ge=0, le=MAX_USERS, description="In a day; 0: no limit.")] | UnsetType
+        Annotated[int, Meta(ge=0, le=MAX_USERS, description="The limit per day; 0: no limit.")] | UnsetType
     ) = UNSET
     proof_of_work_bits: (
         Annotated[int, Meta(ge=0, le=MAX_PROOF_BITS, description="0: no proof.")] | UnsetType
@@ -71,7 +71,9 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
         Annotated[
             int,
             Meta(
-                ge=0, le=MAX_LAPSE_DAYS, description="Unused accounts are erased then: 30 or more; 0: never."
+                ge=0,
+                le=MAX_LAPSE_DAYS,
+                description="Unused accounts are erased after this many days: 30 or more; 0: never.",
             ),
         ]
         | UnsetType
@@ -108,7 +110,7 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
     wanted = body.backups
     if wanted is not UNSET:
         if rule is not None:
-            reason = "is changed by itself: send what you say of registration in another request"
+            reason = "cannot be combined with registration settings: send those in a separate request"
             raise Refusal("invalid-body", errors=[("/backups", reason)])
         schedule = (
             OFF if wanted is None else ScheduleBackups(wanted.every_minutes, wanted.keep, wanted.folder)
@@ -149,7 +151,7 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
     if 0 < rule.lapse_days < MIN_LAPSE_DAYS:
         raise Refusal("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
     if rule.registration == "domain" and not domains:
-        raise Refusal("invalid-body", errors=[("/mail_domains", "names none")])
+        raise Refusal("invalid-body", errors=[("/mail_domains", "must contain at least one domain")])
     if asks_for_address(rule) and not sends_mail(state):
         raise Refusal("no-mail")
     return rule

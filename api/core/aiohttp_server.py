@@ -324,7 +324,7 @@ def _peer_of(transport: asyncio.BaseTransport) -> str:
 def _too_many(index: int) -> bytes:
     refusal = Refusal(
         "unavailable",
-        "This node has too many connections. Ask another node.",
+        "This node has too many connections. Try another node.",
         headers={"Connection": "close"},
     )
     body = refusal.encode()

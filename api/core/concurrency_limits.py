@@ -23,7 +23,7 @@ class ConcurrencyLimits:
         """Hold a slot while a report is built. Raises `Refusal` when none is free."""
         if self.reports >= MAX_REPORTS:
             raise Refusal(
-                "overloaded", "This node is busy with other reports. Ask another node, or try again later."
+                "overloaded", "This node is busy with other reports. Try another node, or try again later."
             )
         self.reports += 1
         try:

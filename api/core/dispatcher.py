@@ -213,7 +213,7 @@ class Dispatcher:
             case TimeoutError() if context.stage == "writing":
                 return Refusal("outcome-unknown")
             case TimeoutError():
-                return Refusal("unavailable", "No answer within the time of a request.")
+                return Refusal("unavailable", "The request timed out.")
             case web.HTTPRequestEntityTooLarge():
                 return Refusal("body-too-large", headers={"Connection": "close"})
             case web.RequestPayloadError() | BadHttpMessage():

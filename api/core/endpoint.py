@@ -169,7 +169,7 @@ def _parse_limit(text: str) -> int:
 
 def _parse_cursor(text: str) -> str:
     if not text or len(text) > MAX_CURSOR_CHARACTERS:
-        raise parameter_refusal("cursor", "is not one that this call has given")
+        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
     return text
 
 
@@ -209,7 +209,7 @@ def _parse_space(text: str) -> str:
 CONSISTENCY = choice(
     "consistency",
     ("linearizable", "stale"),
-    "`stale` answers from the node's own state without asking the others.",
+    "`stale` reads this node's local state without contacting other nodes.",
 )
 LIMIT = Parameter(
     "limit",

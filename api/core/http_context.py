@@ -38,9 +38,9 @@ def _parse_query(call: Endpoint, raw_query: str) -> dict[str, Any]:
         if name not in call.parameters:
             if call.external:
                 continue
-            raise parameter_refusal(name[:50], "is not a parameter of this call")
+            raise parameter_refusal(name[:50], "is not a parameter of this endpoint")
         if name in query:
-            raise parameter_refusal(name, "stands there more than once")
+            raise parameter_refusal(name, "is listed twice")
         query[name] = call.parameters[name].parse(text)
     for parameter in call.query:
         if parameter.required and parameter.name not in query:

@@ -79,7 +79,7 @@ def _unique_pairs(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         seen: set[str] = set()
         for key, _ in pairs:
             if key in seen:
-                raise _MemberError(key, "stands there more than once")
+                raise _MemberError(key, "is listed twice")
             seen.add(key)
     return members
 
@@ -122,7 +122,7 @@ def _refusal(data: bytes, kind: type[Body]) -> Refusal:
     fields = _fields(kind)
     for name in parsed:
         if name not in fields:
-            errors.append((_pointer_step(name), "is not known here"))
+            errors.append((_pointer_step(name), "is not a known field"))
     for name, field in fields.items():
         if name not in parsed:
             if field.required:
@@ -136,7 +136,7 @@ def _refusal(data: bytes, kind: type[Body]) -> Refusal:
             pointer = _pointer_step(name) + (_pointer(tail[1]) if tail else "")
             errors.append((pointer, message[: tail.start()] if tail else message))
     if not errors:  # msgspec is stricter than json somewhere: a lone surrogate, for one
-        return Refusal("broken-json", "A string in it is not Unicode text.")
+        return Refusal("broken-json", "The body contains a string that is not valid Unicode.")
     return Refusal("invalid-body", errors=errors[:MAX_ERRORS_SHOWN])
 
 

@@ -31,7 +31,7 @@ def _text_of(value: object) -> str:
     """msgspec's encoding hook for unknown types: `datetime` itself is known, a subclass is not."""
     if isinstance(value, WrittenInstant):
         return value.text
-    raise NotImplementedError(f"{type(value)} has no form in JSON")
+    raise NotImplementedError(f"{type(value)} cannot be encoded as JSON")
 
 
 _encoder = msgspec.json.Encoder(enc_hook=_text_of)

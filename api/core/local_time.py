@@ -54,7 +54,7 @@ class UnknownZoneError(LookupError):
 
     def __init__(self, name: str) -> None:
         super().__init__(
-            f"This node's time zone database does not know {name}; ask another node, and update tzdata on this one."
+            f"This node's time zone database does not include {name}. Try another node, and update tzdata on this one."
         )
 
 
@@ -200,7 +200,7 @@ def _cell_of_local(zone_name: str, day: date, at: time) -> int:
             f"On {day} the clocks of {zone_name} show {at:%H:%M} twice. "
             "Book with `starts_at` and an offset instead."
         )
-        raise Refusal("ambiguous-time", detail, errors=[("/time", "exists twice on that day")])
+        raise Refusal("ambiguous-time", detail, errors=[("/time", "occurs twice on that day")])
     cell, rest = divmod(first.timestamp(), CELL_SECONDS)
     if rest:
         raise Refusal("off-grid", errors=[("/time", "is not on a slot boundary")])

@@ -31,19 +31,17 @@ class RequestMetrics:
     def lines(self) -> list[str]:
         """The series of this object."""
         lines = header_lines(
-            "deskraft_http_requests_total", "counter", "Requests answered, by route, method and status."
+            "deskraft_http_requests_total", "counter", "Requests served, by route, method and status."
         )
         for (route, method, status), count in sorted(self._answers.items()):
             labels = f'route="{route}",method="{method}",status="{status}"'
             lines.append(f"deskraft_http_requests_total{{{labels}}} {count}")
-        lines += header_lines(
-            "deskraft_http_request_seconds", "histogram", "Time to answer a request, by route."
-        )
+        lines += header_lines("deskraft_http_request_seconds", "histogram", "Request duration, by route.")
         for route, buckets in sorted(self._buckets.items()):
             name = "deskraft_http_request_seconds"
             lines += histogram_lines(name, f'route="{route}"', BUCKETS_SECONDS, buckets, self._seconds[route])
         return lines + value_lines(
-            "deskraft_http_in_flight", "gauge", "Requests being answered.", self.in_flight
+            "deskraft_http_in_flight", "gauge", "Requests in progress.", self.in_flight
         )
 
 

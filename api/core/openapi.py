@@ -36,13 +36,13 @@ _WRITE_PROBLEMS = (
 _KEY_PROBLEMS = ("key-reused", "too-many-keys")
 _HEADERS: dict[str, dict[str, Any]] = {
     "Deskraft-Index": {
-        "description": "The log index that the answer reflects.",
+        "description": "The log index that the response reflects.",
         "required": True,
         "schema": {"type": "integer", "minimum": 0},
     },
     "Deskraft-Digest": {
         "description": (
-            "The digest of the state at that index, while the node remembers it; any member confirms it at "
+            "The digest of the state at that index, while the node retains it; any member confirms it at "
             "/api/v1/cluster/receipts/{index}."
         ),
         "schema": {"type": "string", "pattern": "^[0-9a-f]{32}$"},
@@ -73,7 +73,7 @@ _HEADERS: dict[str, dict[str, Any]] = {
         "schema": {"type": "string", "enum": ["Bearer"]},
     },
     "Deprecation": {
-        "description": "Since when the call is deprecated (RFC 9745).",
+        "description": "When the endpoint was deprecated (RFC 9745).",
         "required": True,
         "schema": {"type": "string"},
     },
@@ -104,9 +104,9 @@ def document(calls: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
             "version": "1",
             "summary": f"Book a desk on any node of the cluster {cluster}.",
             "description": (
-                "Times are RFC 3339 with an offset. Errors are application/problem+json. Every answer carries "
-                "Deskraft-Index. Reads are linearizable unless `consistency=stale` asks otherwise. "
-                f"`{OPEN_ENUM}` lists the words known today: accept others too."
+                "Times are RFC 3339 with an offset. Errors are application/problem+json. Every response "
+                f"carries Deskraft-Index. Reads are linearizable unless `consistency=stale` is set. `{OPEN_ENUM}` "
+                "lists the values known today: accept others too."
             ),
         },
         "servers": [{"url": "/", "description": "Any node of the cluster."}],
@@ -189,20 +189,20 @@ def _parameters(call: Endpoint) -> list[dict[str, Any]]:
         schema = {
             "type": "string", "minLength": 1, "maxLength": MAX_KEY_CHARACTERS, "pattern": "^[\\x20-\\x7e]+$",
         }  # fmt: skip
-        text = "Makes the call happen once; the same key and body get the same answer for 24 hours."
+        text = "Makes the request idempotent: the same key and body get the same response for 24 hours."
         parameters.append(_in_header("Idempotency-Key", text, schema))
     if call.matched:
-        text = "The ETag of what is changed: refuse (412) when it is another by now."
+        text = "The ETag of the resource: the request fails with 412 if the resource has changed."
         parameters.append(
             _in_header("If-Match", text, {"type": "string", "pattern": f"^{IF_MATCH_PATTERN}$"})
         )
     if call.tagged:
-        text = "The ETag of an earlier answer: 304 when it would be the same."
+        text = "The ETag of an earlier response: returns 304 if nothing has changed."
         parameters.append(_in_header("If-None-Match", text, {"type": "string"}))
     if call.access == "page":
-        text = "The page that asks: a member's own, or one of the host that is asked. Browsers set it."
+        text = "The origin of the calling page: that of a cluster member, or of the requested host. Browsers set it."
         parameters.append(_in_header("Origin", text, {"type": "string"}) | {"required": True})
-        text = "That a page of the cluster asks, and no form of another site."
+        text = "Shows that the request comes from the cluster's own page, not from a cross-site form."
         parameters.append(
             _in_header(PAGE_HEADER, text, {"type": "string", "enum": ["1"]}) | {"required": True}
         )

@@ -5,12 +5,12 @@ from __future__ import annotations
 EXAMPLE_ID = "01a2053b-b66b-7810-b4ce-cd20e2e8eddc"
 
 PATHS: dict[str, tuple[str, str]] = {
-    "applicant_id": ("The id of somebody who waits to be let in.", EXAMPLE_ID),
+    "applicant_id": ("The id of an applicant who is waiting for approval.", EXAMPLE_ID),
     "booking_id": ("The id of a booking.", EXAMPLE_ID),
     "calendar_id": ("The id of a calendar feed.", EXAMPLE_ID),
     "job_id": ("The id of an import job.", EXAMPLE_ID),
     "number": ("The number of a record of the security log.", "42"),
-    "device_id": ("The id of a browser that notifies somebody.", "1f0c5e9a7b3d2c4e6f801234"),
+    "device_id": ("The id of a push subscription.", "1f0c5e9a7b3d2c4e6f801234"),
     "factor_id": ("The id of a second factor.", "6f1c0e9a7b3d2c4e6f8012345a6b7c8d"),
     "group_id": ("The id of a group.", "founders"),
     "id": ("The id of a member, as in cluster.yml.", "n4"),
@@ -19,7 +19,10 @@ PATHS: dict[str, tuple[str, str]] = {
     "kiosk_id": ("The id of a kiosk.", EXAMPLE_ID),
     "login": ("The login of a user.", "ada"),
     "invitation_id": ("The id of an invitation.", EXAMPLE_ID),
-    "link": ("What the mail with the code has there.", f"{EXAMPLE_ID}.0a1b.00112233445566778899aabbccddeeff"),
+    "link": (
+        "The token from the link in the confirmation email.",
+        f"{EXAMPLE_ID}.0a1b.00112233445566778899aabbccddeeff",
+    ),
     "provider": ("The id of an identity provider.", "corp"),
     "seat_id": ("The id of a seat in its space.", "A1"),
     "secret": ("The secret part of a calendar's address.", "NgOBUy2AbRAPos"),
@@ -30,7 +33,7 @@ PATHS: dict[str, tuple[str, str]] = {
     "token_id": ("The id of an access token.", EXAMPLE_ID),
     "user_id": ("The id of a user.", EXAMPLE_ID),
     "assignment_id": ("The id of a fixed desk.", EXAMPLE_ID),
-    "waiting_id": ("The id of a place in a line.", EXAMPLE_ID),
+    "waiting_id": ("The id of a waitlist entry.", EXAMPLE_ID),
     "webhook_id": ("The id of a webhook.", EXAMPLE_ID),
 }
 """The description and an example of each path parameter."""

@@ -34,7 +34,7 @@ def cursor_position(cursor: str | None) -> int:
     if cursor is None:
         return 0
     if not (cursor.isascii() and cursor.isdigit() and len(cursor) <= _MAX_CURSOR_DIGITS):
-        raise parameter_refusal("cursor", "is not one that this call has given")
+        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
     return int(cursor)
 
 

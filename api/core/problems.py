@@ -49,10 +49,10 @@ KINDS: dict[str, Kind] = {
         "`Origin` must be that of a member, and `Deskraft-Page: 1` is needed. A proxy has to pass on `Host`.",
     ),
     "not-found": Kind(404, "Not found"),
-    "method-not-allowed": Kind(405, "This address does not allow that method"),
+    "method-not-allowed": Kind(405, "Method not allowed"),
     "request-timeout": Kind(408, "The request did not arrive in time"),
     "not-applied-yet": Kind(409, "This node has not applied that entry yet", "Try again later.", retry=True),
-    "forgotten": Kind(410, "That is too long ago", "This node remembers only the recent past."),
+    "forgotten": Kind(410, "That index is no longer retained", "This node retains only recent history."),
     "revision-changed": Kind(
         412, "The resource has changed", "`If-Match` names an older revision. Read it again."
     ),
@@ -62,7 +62,7 @@ KINDS: dict[str, Kind] = {
         "This node does not know that host name",
         "Use `public_url` of cluster.yml, or an address of a member.",
     ),
-    "https-only": Kind(421, "This node accepts only HTTPS", "Begin its address with https://"),
+    "https-only": Kind(421, "This node accepts only HTTPS", "Use an https:// URL."),
     "unsupported-media-type": Kind(415, "The body must be application/json"),
     "expectation-failed": Kind(417, "The expectation cannot be met"),
     "invalid-body": Kind(422, "The body is not valid"),
@@ -72,22 +72,22 @@ KINDS: dict[str, Kind] = {
     "job-not-here": Kind(
         421,
         "This node does not have this import job",
-        "Ask the node that created it. If none has it, send the file again: nothing is imported twice.",
+        "Poll the node that created it. If no node has it, upload the file again: nothing is imported twice.",
     ),
     "import-refused": Kind(
-        422, "The table cannot be imported", "Nothing was done. `lines` says what is wrong on which line."
+        422, "The table cannot be imported", "Nothing was done. `lines` lists the errors by line."
     ),
     "report-too-large": Kind(422, "The report would be too large"),
     "nonexistent-time": Kind(422, "This local time does not exist on that day"),
     "ambiguous-time": Kind(422, "This local time occurs twice on that day"),
-    "space-needed": Kind(422, "Name the space", "More than one space has this seat."),
+    "space-needed": Kind(422, "A space is required", "More than one space has this seat."),
     "too-many-attempts": Kind(429, "Too many failed attempts", retry=True),
     "overloaded": Kind(
         429, "Too many requests at once", "Nothing was done. Try again in a moment.", retry=True
     ),
-    "internal": Kind(500, "The node failed to answer"),
+    "internal": Kind(500, "Internal server error"),
     "unavailable": Kind(
-        503, "The cluster cannot answer now", "Nothing was done. Try again, or ask another node.", retry=True
+        503, "The cluster is unavailable", "Nothing was done. Try again, or try another node.", retry=True
     ),
     "outcome-unknown": Kind(
         503,
@@ -98,7 +98,7 @@ KINDS: dict[str, Kind] = {
     "no-room": Kind(
         507,
         "The disks of the cluster are nearly full",
-        "Nothing was done. You can still cancel, but nothing new is accepted until there is room.",
+        "Nothing was done. You can still cancel, but nothing new is accepted until disk space is freed.",
     ),
     "not-yet": Kind(
         409,
@@ -108,14 +108,15 @@ KINDS: dict[str, Kind] = {
     "no-push": Kind(
         409,
         "Browser notifications are not available here",
-        "They subscribe to one address by HTTPS: set `public_url` in cluster.yml.",
+        "They require a single HTTPS address: set `public_url` in cluster.yml.",
     ),
     "no-backup-key": Kind(
         409,
         "This node has no backup key",
-        "Run deskraft init beside cluster.yml, copy the secret file to every member, and run deskraft cluster reload.",
+        "Run deskraft init in the directory of cluster.yml, copy the secret file to every member, "
+        "and run deskraft cluster reload.",
     ),
-    "segment-not-lost": Kind(409, "A member has, or may have, a sound copy of this segment"),
+    "segment-not-lost": Kind(409, "A member has, or may have, an intact copy of this segment"),
     # Decided by the leader when members are to be changed (node.membership, node.changes).
     "unknown-member": Kind(404, "The cluster has no such member"),
     "change-pending": Kind(409, "Another membership change is in progress", "Nothing was done.", retry=True),
@@ -132,7 +133,7 @@ KINDS: dict[str, Kind] = {
     # Decided by the log (statemachine.outcomes.Code).
     "already-born": Kind(409, "The cluster has already been set up"),
     "not-born": Kind(503, "The cluster has not been set up yet", retry=True),
-    "deadline-passed": Kind(503, "The request came too late", "Nothing was done.", retry=True),
+    "deadline-passed": Kind(503, "The request's deadline has passed", "Nothing was done.", retry=True),
     "busy": Kind(503, "The cluster is busy with other work", "Nothing was done.", retry=True),
     "malformed": Kind(500, "The node sent a command that cannot be read"),
     "key-reused": Kind(
@@ -167,7 +168,7 @@ KINDS: dict[str, Kind] = {
     "wrong-factor": Kind(
         422, "This code or passkey is not accepted", "A code works once. Try the next one, or another factor."
     ),
-    "ticket-ended": Kind(403, "This has taken too long", "Begin again."),
+    "ticket-ended": Kind(403, "This attempt has expired", "Start again."),
     "factor-not-found": Kind(404, "You have no such second factor"),
     "too-many-factors": Kind(409, "No more second factors can be added", "Remove one first."),
     "last-factor": Kind(409, "You have to keep a second factor", "Add another one first."),
@@ -177,9 +178,7 @@ KINDS: dict[str, Kind] = {
         "They need one host name for all nodes, by HTTPS: set `public_url` in cluster.yml. Or use an authenticator app.",
     ),
     "reset-ended": Kind(403, "This link no longer works", "It was used, or is too old. Ask for a new one."),
-    "sso-failed": Kind(
-        403, "Single sign-on has failed", "Try again. If it keeps failing, ask an administrator."
-    ),
+    "sso-failed": Kind(403, "Single sign-on failed", "Try again. If it keeps failing, ask an administrator."),
     "sso-not-allowed": Kind(
         403, "Your organisation has not given you access", "Ask an administrator for access."
     ),
@@ -193,7 +192,9 @@ KINDS: dict[str, Kind] = {
         "The identity provider has left out your groups",
         "You are in too many groups. Ask an administrator to send only those of this application, or its roles.",
     ),
-    "sso-test-ended": Kind(403, "This test log-in is over, or not yours", "Begin another one."),
+    "sso-test-ended": Kind(
+        403, "This test log-in has expired or belongs to another user", "Start a new one."
+    ),
     "passwords-off": Kind(
         403, "Passwords are switched off here", "Use single sign-on: on the page, or deskraft login --sso."
     ),
@@ -205,8 +206,9 @@ KINDS: dict[str, Kind] = {
     "identity-taken": Kind(409, "One of the two accounts is linked already", "Unlink it first."),
     "last-way-in": Kind(
         409,
-        "Somebody would be locked out",
-        "Keep another way in. Passwords can be off only with a provider, and for all but active administrators who have one.",
+        "A user would be locked out",
+        "Keep another way to log in. Passwords can be turned off only if there is a provider, and "
+        "only active administrators with a password can be exempt.",
     ),
     "fresh-login-needed": Kind(
         403, "Log in again first", "This works for five minutes after a single sign-on."
@@ -248,7 +250,7 @@ KINDS: dict[str, Kind] = {
     "no-mail": Kind(409, "This cluster sends no mail", "Set `smtp` in cluster.yml first."),
     "too-many-calendars": Kind(409, "No more calendar feeds can be created"),
     "too-many-kiosks": Kind(409, "No more screens can be added to this space"),
-    "too-many-pictures": Kind(409, "No more plans can have a picture"),
+    "too-many-pictures": Kind(409, "No more floor plan images can be added"),
     "too-many-users": Kind(409, "No more users can be registered"),
     "unknown-space": Kind(422, "There is no such space"),
     "unknown-seat": Kind(422, "There is no such seat"),
@@ -276,7 +278,7 @@ KINDS: dict[str, Kind] = {
         409, "Too many bookings to cancel at once", "Nothing was done. Change less at a time, or keep them."
     ),
     "barred": Kind(409, "Booking is suspended for you at that time", "Ask an administrator."),
-    "reserved": Kind(409, "The seat is reserved for a group", "It is for the members of `groups`."),
+    "reserved": Kind(409, "The seat is reserved for a group", "It is for the users in `groups`."),
     "beyond-horizon": Kind(
         409, "That is too far ahead", "This space can be booked up to `limit` days ahead."
     ),
@@ -363,7 +365,7 @@ KINDS: dict[str, Kind] = {
         "Nothing was taken back. `released` of the fixed desk lists the booked days.",
     ),
     "too-many-assignments": Kind(
-        409, "Too many fixed desks", "The seat, the person or the space has as many as it can."
+        409, "Too many fixed desks", "The seat, the user or the space has reached its limit."
     ),
     "too-many-releases": Kind(
         409, "Too many days are given away", "Take some back, or ask staff to end the fixed desk."
@@ -387,7 +389,7 @@ KINDS: dict[str, Kind] = {
     "not-requested": Kind(
         409,
         "The booking is not waiting for approval",
-        "The request was answered or cancelled, or it has lapsed.",
+        "The request was approved, declined or cancelled, or it has expired.",
     ),
     "too-early-to-check-in": Kind(
         409, "It is too early to check in", "You can check in from 15 minutes before the start."
@@ -426,7 +428,9 @@ KINDS: dict[str, Kind] = {
     "unknown-group": Kind(422, "There is no such group"),
     "group-exists": Kind(409, "There is already a group with this ID"),
     "group-in-use": Kind(
-        409, "A zone is reserved for this group", "Give its zones to other groups, or to everybody, first."
+        409,
+        "A zone is reserved for this group",
+        "Assign its zones to other groups, or open them to all users, first.",
     ),
     "too-many-groups": Kind(409, "There are too many groups", "There can be `limit` of them."),
     "group-full": Kind(409, "The group is full", "It takes `limit` people."),
@@ -435,7 +439,7 @@ KINDS: dict[str, Kind] = {
     "signing-key-lost": Kind(
         409,
         "Events for this webhook cannot be signed",
-        "Its secret was made from a line that is no longer in the secret file. Rotate it.",
+        "Its secret was derived from a line that is no longer in the secret file. Rotate it.",
     ),
     "too-many-sinks": Kind(409, "No more sinks can be created"),
     "not-live": Kind(503, "The booking may be archived", "Nothing was done.", retry=True),

@@ -81,12 +81,13 @@ async def config_of(join: Join) -> Config:
         cluster, membership = await _fetch_membership(join)
     elif known.birth is None:
         raise JoinError(
-            EXIT_FAILED, "the directory was made before members could join: start it with its cluster.yml"
+            EXIT_FAILED,
+            "the directory was created before joining was supported: start the node with its cluster.yml",
         )
     else:
         cluster, membership = known.cluster, known.birth
     if join.file is not None and join.file.cluster != cluster:
-        text = f"--config is of the cluster {join.file.cluster!r}; this member belongs to {cluster!r}"
+        text = f"--config is for the cluster {join.file.cluster!r}; this member belongs to {cluster!r}"
         raise JoinError(EXIT_USAGE, text)
     own = (join.node_id, join.address)
     try:
@@ -94,7 +95,7 @@ async def config_of(join: Join) -> Config:
             cluster, membership, own, join.data_dir, join.secret_file, join.file, wants_vote=join.wants_vote
         )
     except Mistake as mistake:
-        raise JoinError(EXIT_FAILED, f"the record of the members cannot be used: {mistake.text}") from None
+        raise JoinError(EXIT_FAILED, f"the stored membership cannot be used: {mistake.text}") from None
 
 
 async def exists(config: Config, node_id: str) -> bool:
@@ -156,7 +157,7 @@ async def _fetch_membership(join: Join) -> tuple[str, ConfigurationAt]:
                     f"{newest.node_id} does not know {join.node_id} (entry {newest.configuration_index})"
                 )
             elif now - began >= JOIN_SECONDS:
-                raise JoinError(EXIT_FAILED, f"nobody to join: {reasons}")
+                raise JoinError(EXIT_FAILED, f"no node to join: {reasons}")
             if now - progress_at >= PROGRESS_SECONDS:
                 progress_at = now
                 log.info("event=joining node=%s waiting: %s", join.node_id, reasons)
@@ -171,7 +172,7 @@ def _newest(answers: dict[str, ClusterStatus | str]) -> tuple[ClusterStatus | No
         if isinstance(said, str):
             reasons.append(f"{url}: {said}")
         elif not said.founding:
-            reasons.append(f"{url}: the cluster has not been founded yet")
+            reasons.append(f"{url}: the cluster has not been bootstrapped yet")
         else:
             founded.append(said)
     if len({(said.cluster, said.founding) for said in founded}) > 1:
@@ -237,11 +238,11 @@ async def _ask(session: aiohttp.ClientSession, url: str) -> ClusterStatus | str:
             async for chunk in answer.content.iter_any():
                 body += chunk
                 if len(body) > MAX_ANSWER_BYTES:
-                    return "this is no deskraft node"
+                    return "this is not a Deskraft node"
             return msgspec.json.decode(body, type=ClusterStatus)
     except TimeoutError:
-        return "no answer in time"
+        return "the request timed out"
     except (aiohttp.ClientError, OSError) as error:
         return f"no connection ({type(error).__name__})"
     except (msgspec.DecodeError, UnicodeDecodeError):
-        return "this is no deskraft node"
+        return "this is not a Deskraft node"

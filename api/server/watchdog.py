@@ -39,7 +39,7 @@ _DISK_MODULES = (
 
 def _end_process(why: str) -> NoReturn:
     """Print the reason and all threads' stacks, and exit."""
-    print(f"deskraft node: {why}; this process ends now", file=sys.stderr, flush=True)
+    print(f"deskraft node: {why}; exiting", file=sys.stderr, flush=True)
     faulthandler.dump_traceback()
     os._exit(EXIT_FAILED)
 
@@ -80,9 +80,9 @@ def _waits_for_disk(frame: FrameType | None) -> bool:
 def _activity(frame: FrameType | None) -> str:
     """What the thread with that stack is doing, as the end of a sentence."""
     if (state := applying(frame)) is not None and (step := current_step(state)) is not None:
-        return f"while it applies {step}. {advice(step)}"
+        return f"while applying {step}. {advice(step)}"
     if (own := _innermost_own(frame) or frame) is None:
-        return "in an unknown place"
+        return "at an unknown location"
     place = f"{_module(own)}.{own.f_code.co_qualname}, line {own.f_lineno}"
     return f"in a call to its disk ({place})" if _waits_for_disk(frame) else f"in {place}"
 

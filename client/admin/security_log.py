@@ -44,7 +44,7 @@ class SecurityLog(BaseClient):
             try:
                 records = msgspec.json.Decoder(SecurityRecordView).decode_lines(lines)
             except msgspec.DecodeError as error:
-                raise BadAnswer(f"an export of the security log that cannot be read: {error}") from None
+                raise BadAnswer(f"cannot read the security log export: {error}") from None
             for record in records:
                 yield record
             after = records[-1].number

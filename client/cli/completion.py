@@ -234,8 +234,8 @@ def parted(having: Sequence[str]) -> tuple[list[str], list[str]]:
 def completion(shell: str) -> None:
     """Set up completion of commands, ids and free times.
 
-    Prints a script for the shell. While you type, it asks the cluster for at most a second, and says nothing
-    when it gets no answer.
+    Prints a script for the shell. While you type, it asks the cluster for at most a second, and offers nothing
+    if there is no response.
 
     \b
     Examples:

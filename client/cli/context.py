@@ -54,14 +54,14 @@ def everywhere(command: AnyCommand) -> AnyCommand:
         is_flag=True,
         expose_value=False,
         callback=_remember(_JSON),
-        help="Answer as JSON.",
+        help="Print the result as JSON.",
     )(command)
     return click.option(
         "--server",
         metavar="URL[,URL…]",
         expose_value=False,
         callback=_remember(_SERVER),
-        help=f"Nodes to ask; any of them will do. [env: {SERVER_ENV}; default: {DEFAULT_SERVERS}]",
+        help=f"Nodes to connect to; any of them will do. [env: {SERVER_ENV}; default: {DEFAULT_SERVERS}]",
     )(command)
 
 

@@ -207,7 +207,7 @@ def warnings(views: Sequence[NodeView]) -> list[str]:
     answers = [view.answer for view in views if view.answer is not None]
     programs = {each.program for seen in answers for each in seen.members if each.id == seen.node_id} - {""}
     if len(programs) > 1:
-        messages.append(f"members run different programs ({', '.join(sorted(programs))}): finish the upgrade")
+        messages.append(f"members run different releases ({', '.join(sorted(programs))}): finish the upgrade")
     return messages
 
 
@@ -219,11 +219,11 @@ def versions(seen: Cluster) -> list[str]:
     if not any(program for program, *_ in alike):
         return []
     runs = [
-        f"{', '.join(ids)}: {program or 'not met yet'}"
+        f"{', '.join(ids)}: {program or 'not seen yet'}"
         + (f" (runs {' to '.join(dict.fromkeys(ends))})" if ends else "")
         for (program, *ends), ids in alike.items()
     ]
-    messages = [f"Version {seen.version}. Programs: {'; '.join(runs)}"]
+    messages = [f"Version {seen.version}. Releases: {'; '.join(runs)}"]
     waits_for = seen.next_version_waits_for
     if seen.upgrades_held:
         messages.append("An administrator holds this version: deskraft cluster upgrade --release")

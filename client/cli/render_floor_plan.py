@@ -35,7 +35,7 @@ ATTRIBUTE_LETTERS = {"monitor": "m", "window": "w", "quiet": "q", "accessible": 
 
 
 class Plan(Struct, frozen=True):
-    """Seat ids by row and column; None: nothing stands there. `unplaced` have no place, or one that is another's."""
+    """Seat ids by row and column; None: the cell is empty. `unplaced` have no place, or one that is another's."""
 
     rows: list[list[str | None]]
     unplaced: list[str]
@@ -127,7 +127,7 @@ def _draw_floor(
         out.print(line, no_wrap=True, overflow="crop")
     if plan.unplaced:
         if plan.rows:
-            out.print(Text("without a place of their own:", style="dim"))
+            out.print(Text("not placed on the plan:", style="dim"))
         per_line = max(1, (out.width - 2) // width)
         for first in range(0, len(plan.unplaced), per_line):
             line = Text("  ")

@@ -39,7 +39,7 @@ def tolerate_encoding() -> None:
 
 
 class _Console(Console):
-    """Texts are no markup: a name such as `[/x]` stands there as it is."""
+    """Texts are no markup: a name such as `[/x]` is printed as it is."""
 
     def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
         for segment in super().render(renderable, options):

@@ -113,7 +113,7 @@ class _Arguments:
 
 def _only(matches: Sequence[str], text: str, what: str) -> str:
     if len(matches) > 1:
-        raise click.UsageError(f"{text!r} can mean several {what}: {', '.join(matches)}")
+        raise click.UsageError(f"{text!r} matches several {what}: {', '.join(matches)}")
     return matches[0] if matches else text
 
 

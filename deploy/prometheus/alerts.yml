@@ -8,7 +8,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no leader: nobody can book"
+          summary: "{{ $labels.job }} has no leader: users cannot book"
           runbook: "runbook.md#no-majority-is-left"
       - alert: DeskraftNodeDown
         expr: up{job=~".*deskraft.*"} == 0

@@ -33,7 +33,7 @@ tests:
         eval_time: 4m
         exp_alerts:
           - exp_labels: {severity: critical, job: deskraft}
-            exp_annotations: {summary: "deskraft has no leader: nobody can book", runbook: "runbook.md#no-majority-is-left"}
+            exp_annotations: {summary: "deskraft has no leader: users cannot book", runbook: "runbook.md#no-majority-is-left"}
   - name: what a member alone can tell
     interval: 5s
     input_series:

@@ -36,5 +36,7 @@ def examine(path: Path) -> Examined:
     except (StorageError, OSError) as error:
         return Examined(str(path), faults=[str(error)])
     examined.subject = str(path)
-    examined.notes.append("a backup of release a7b097a: it is not encrypted, and nothing proves who made it")
+    examined.notes.append(
+        "a backup of release a7b097a: it is not encrypted, and its origin cannot be verified"
+    )
     return examined

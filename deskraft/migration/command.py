@@ -49,8 +49,8 @@ def migrate(config_path: Path | None, data_dirs: tuple[Path, ...], copy_dirs: tu
     Stop every node first. The old files are kept in before-migration inside each folder. The command can be
     interrupted and run again, and leaves folders of later releases as they are.
 
-    With members on separate machines, run it on each. It prints a founding name, which must be the same on all.
-    If the names differ, some members had missed the last writes: before you start any node, copy the folders of
+    With members on separate machines, run it on each. It prints a cluster id, which must be the same on all.
+    If the ids differ, some members had missed the last writes: before you start any node, copy the folders of
     the others to each machine and repeat with --from.
 
     \b
@@ -163,7 +163,7 @@ def _report(folders: list[Folder], done: Migration | None) -> None:
         for folder in folders
     ]
     if founding:
-        lines.append(f"Founding name: {founding}")
+        lines.append(f"Cluster id: {founding}")
     if done and migrated:
         lines += [f"note: {note}; the other members' data was used" for note in done.notes]
         lines.append(
@@ -171,10 +171,12 @@ def _report(folders: list[Folder], done: Migration | None) -> None:
         )
         if done.unseen:
             lines.append(
-                f"The logs of {', '.join(done.unseen)} were not read. Run this on their machines too and compare the founding names. "
-                "If they differ, copy the others' folders to each machine and repeat with --from before you start any node."
+                f"The logs of {', '.join(done.unseen)} were not read. Run this on their machines too and "
+                "compare the cluster ids. If they differ, copy the others' folders to each machine and "
+                "repeat with --from before you start any node."
             )
         lines.append(
-            "Start the nodes as always, with the same secret file. The old files hold everybody's data: delete them when all is well."
+            "Start the nodes as usual, with the same secret file. The old files contain all user data: "
+            "delete them once the cluster works."
         )
     context.show(answer, *lines)

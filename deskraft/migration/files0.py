@@ -118,7 +118,7 @@ def read_backup(path: Path) -> tuple[BackupHead, State]:
             for piece in _pieces(file, end):
                 checksum.update(piece)
             checksum.update(_BACKUP_END)
-            _require(file.read() == _BACKUP_END + checksum.digest(), "it is damaged or cut short")
+            _require(file.read() == _BACKUP_END + checksum.digest(), "it is damaged or truncated")
             file.seek(len(FORMAT_0_MAGIC))
             return msgspec.msgpack.decode(_head(file), type=BackupHead), restore(_pieces(file, end))
     except (SnapshotError, ValueError) as error:
@@ -137,7 +137,7 @@ def _read_snapshot(path: Path) -> tuple[Entry, Entry, ConfigurationAt | None, St
                     _head(file), type=tuple[Entry, Entry, ConfigurationAt]
                 )
             else:  # the release still read these, which name no configuration
-                _require(magic == b"DSKSNAP1", "it does not begin like a snapshot")
+                _require(magic == b"DSKSNAP1", "it has no snapshot header")
                 previous, last = msgspec.msgpack.decode(_head(file), type=tuple[Entry, Entry])
             return previous, last, membership, restore(_pieces(file, path.stat().st_size))
     except (SnapshotError, ValueError) as error:
@@ -170,7 +170,7 @@ def _journal_payloads(folder: Path) -> list[bytes]:
     for path in paths:
         data, offset = path.read_bytes(), 0
         if len(data) < _SEGMENT_BYTES:
-            raise ValueError(f"{path.name} is cut short")
+            raise ValueError(f"{path.name} is truncated")
         while (frame := _frame_at(data, offset)) is not None:
             sequence, payload = frame
             if expected not in (None, sequence):

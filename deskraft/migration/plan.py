@@ -87,8 +87,9 @@ def migrate(folders: Sequence[Folder], copies: Sequence[Folder], progress: Progr
         for folder in due:
             if folder.old_files is None or (folder.stage == "current" and _has_served(disks[folder])):
                 raise StorageError(
-                    f"{folder.path} already belongs to a cluster in today's format, and these files lead to another state; "
-                    f"nothing was changed. For each member that is not in that cluster: {FETCH_ANEW}"
+                    f"{folder.path} already belongs to a cluster in the current format, and these files produce a "
+                    "different state; nothing was changed. For each member that is not in that cluster: "
+                    f"{FETCH_ANEW}"
                 )
             identities[folder] = files0.read_identity(folder.old_files)
         for folder, identity in identities.items():

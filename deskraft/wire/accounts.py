@@ -77,7 +77,7 @@ class ChallengeView(Struct, frozen=True):
 
 
 class AccessTokenView(Struct, frozen=True):
-    """An access token, with which a program acts for a user within its `scopes`.
+    """An access token, with which an API client acts for a user within its `scopes`.
 
     `used_at` is the day of its last use, or null. `space_ids` limits it to those spaces.
     """
@@ -107,7 +107,7 @@ class ClientTokenView(Struct, frozen=True):
 
 
 class ServiceAccountView(Struct, frozen=True):
-    """A user that is a program. `id` is a user id."""
+    """An account for an API client. `id` is a user id."""
 
     id: str
     login: str
@@ -161,7 +161,7 @@ class InvitationView(Struct, frozen=True):
     by: str
     created_at: Instant
     expires_at: Instant
-    display_name: Annotated[str | None, Meta(description="Of the invited person.")] = None
+    display_name: Annotated[str | None, Meta(description="The invited person's name.")] = None
     staff_of: Annotated[tuple[str, ...], Meta(description="Ids of the spaces where they become staff.")] = ()
 
 
@@ -273,7 +273,7 @@ class DeviceView(Struct, frozen=True):
 
 
 class DevicesView(Struct, frozen=True):
-    """`public_key` is what a browser subscribes to; null where browsers can notify nobody."""
+    """`public_key` is what a browser subscribes to; null if browser notifications are unavailable."""
 
     public_key: str | None
     items: list[DeviceView]

@@ -22,7 +22,7 @@ SeatUnavailable = Annotated[
 
 
 class GuestView(Struct, frozen=True):
-    """Somebody without an account."""
+    """A guest without an account."""
 
     name: str
 
@@ -46,7 +46,7 @@ class AlternativeView(Struct, frozen=True):
 ApprovedPlace = Annotated[
     AlternativeView | None,
     Meta(
-        description="While a change waits for approval: the place that is held too, and restored if it is declined."
+        description="While a change waits for approval: the original seat and time, which stay held and are restored if it is declined."
     ),
 ]
 
@@ -58,12 +58,12 @@ class PeopleView(Struct, frozen=True):
 
 
 class AttendeeView(Struct, frozen=True):
-    """Somebody who is invited to a room booking. A guest has no `user_id`."""
+    """A person who is invited to a room booking. A guest has no `user_id`."""
 
     user_id: str | None
-    name: Annotated[str, Meta(description="A guest's name; a member's display name, or else their login.")]
+    name: Annotated[str, Meta(description="A guest's name, or a user's display name or login.")]
     status: Annotated[str, known("invited", "declined")]
-    email: Annotated[str | None, Meta(description="A guest's. Other attendees are not shown it.")] = None
+    email: Annotated[str | None, Meta(description="A guest's address. Hidden from other attendees.")] = None
     email_withheld: Annotated[
         bool, Meta(description="The guest has opted out or a daily limit was reached: tell them yourself.")
     ] = False
@@ -109,7 +109,7 @@ class BookingView(Struct, frozen=True):
     note: str | None
     seat_unavailable: SeatUnavailable = False
     subject: Annotated[
-        str | None, Meta(description="The title. Null for everybody but the owner and attendees.")
+        str | None, Meta(description="The title. Null except for the owner and attendees.")
     ] = None
     check_in_by: Annotated[
         Instant | None,
@@ -119,7 +119,8 @@ class BookingView(Struct, frozen=True):
     ] = None
     approved_place: ApprovedPlace = None
     attendees: Annotated[
-        list[AttendeeView], Meta(description="Of a room booking. The list is kept for a month after it.")
+        list[AttendeeView],
+        Meta(description="The attendees of a room booking. The list is kept for a month after it."),
     ] = []
     organiser: Annotated[
         PersonView | None, Meta(description="The booking's owner, if the reader is an attendee.")
@@ -183,7 +184,7 @@ class OccurrenceView(Struct, frozen=True):
     code: str
     booking: BookingView | None
     alternatives: list[AlternativeView]
-    limit: Annotated[int | None, Meta(description="Of the policy that refuses it.")] = None
+    limit: Annotated[int | None, Meta(description="The limit of the policy that rejects it.")] = None
     left: Left = None
     until: Until = None
     next_start: NextStart = None
@@ -229,7 +230,9 @@ class MovedView(Struct, frozen=True):
     code: str
     booking: BookingView
     alternatives: list[AlternativeView]
-    limit: Annotated[int | None, Meta(description="Of the policy that refuses the new place.")] = None
+    limit: Annotated[
+        int | None, Meta(description="The limit of the policy that rejects the new seat or time.")
+    ] = None
     left: Left = None
     until: Until = None
     next_start: NextStart = None
@@ -365,15 +368,15 @@ class DeskItemView(Struct, frozen=True):
     seat_id: str
     starts_at: Instant
     ends_at: Instant
-    status: Annotated[BookingStatus, Meta(description="`cancelled` and `released`: after it had begun.")]
+    status: Annotated[BookingStatus, Meta(description="`cancelled` and `released`: after it had started.")]
     checked_in: bool
     user: PersonView | None
     guest: GuestView | None
     note: str | None
     seat_unavailable: SeatUnavailable = False
-    assignment_id: Annotated[str | None, Meta(description="Set for a fixed desk, which is no booking.")] = (
-        None
-    )
+    assignment_id: Annotated[
+        str | None, Meta(description="Set for a fixed desk, which is not a booking.")
+    ] = None
 
 
 class RequestView(Struct, frozen=True):
@@ -387,7 +390,9 @@ class RequestView(Struct, frozen=True):
     note: str | None
     created_at: Instant
     lapses_at: Instant
-    series_id: Annotated[str | None, Meta(description="Its series, which can be answered as a whole.")] = None
+    series_id: Annotated[
+        str | None, Meta(description="Its series, which can be approved or declined as a whole.")
+    ] = None
     approved_place: ApprovedPlace = None
 
 

@@ -51,7 +51,7 @@ class MemberStatus(Struct, frozen=True):
 
 
 class ClusterStatus(Struct, frozen=True):
-    """The answer of `GET /api/v1/cluster`; `applied_index` and `digest` are read together. `version` is the one that the cluster works by.
+    """The answer of `GET /api/v1/cluster`; `applied_index` and `digest` are read together. `version` is the cluster's active version.
 
     `members` is the newest configuration that the node has applied, `configuration_index` the index of its entry and `founding` a random
     name, "" before the first leader has written it. `upgrades_held`: an administrator keeps `version` as it is. These three are returned
@@ -163,7 +163,7 @@ class BackupScheduleView(Struct, frozen=True):
 class SettingsView(Struct, frozen=True):
     """Settings of the whole cluster. `backups` null: none are made by themselves.
 
-    `registration`: who may register: anybody, invited people, owners of an address at one of `mail_domains`, or nobody. `confirm_by_mail`:
+    `registration`: open, by invitation, for addresses at one of `mail_domains`, or closed. `confirm_by_mail`:
     even open registration requires a confirmed address.
     """
 
@@ -214,7 +214,7 @@ class DiagnosisView(Struct, frozen=True):
     sees, `backup_trouble` why its own last attempt failed. `stalls`: how often the process stalled for more than 0.2 s in the last five
     minutes. `bookings`: how many it holds in memory. The fields `archive_…` are the metrics of the same names.
     `damaged_segments`: the numbers of the archive's files that it has to repair. `is_indexing`: it is building the archive's index.
-    `unlimited_spaces`: where anybody may register and no limit bounds what one user books. `lacks_backup_schedule`: there is none.
+    `unlimited_spaces`: where registration is open and no limit bounds what one user books. `lacks_backup_schedule`: there is none.
     """
 
     node_id: str
@@ -249,7 +249,7 @@ class DiagnosisView(Struct, frozen=True):
 
 
 class SightingView(Struct, frozen=True):
-    """A change that a node has observed: `member_id` leads `term`, stopped responding, or responds again. It is null if nobody leads."""
+    """A change that a node has observed: `member_id` leads `term`, stopped responding, or responds again. It is null if there is no leader."""
 
     at: Instant
     kind: Annotated[str, known("started", "leads", "no-leader", "silent", "heard")]

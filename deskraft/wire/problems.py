@@ -23,7 +23,7 @@ class PlacedView(Struct, frozen=True):
 
     code: str
     alternatives: list[AlternativeView]
-    limit: Annotated[int | None, Meta(description="Of the policy that refuses it.")] = None
+    limit: Annotated[int | None, Meta(description="The limit of the policy that rejects it.")] = None
     left: Left = None
     until: Until = None
     next_start: NextStart = None
@@ -41,7 +41,7 @@ class AffectedView(Struct, frozen=True):
 class LineView(Struct, frozen=True):
     """An error or warning about one line of a table."""
 
-    line: Annotated[int, Meta(description="Of the file, counted from 1.")]
+    line: Annotated[int, Meta(description="The line of the file, counted from 1.")]
     code: str
     detail: str
     value: Annotated[str, Meta(description="The value that is wrong or missing.")] = ""
@@ -96,8 +96,8 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
         list[GroupNameView], Meta(description="The groups for which the seat is reserved.")
     ] = []
     newest: Annotated[int | None, Meta(description="The newest index that the node knows.")] = None
-    oldest: Annotated[int | None, Meta(description="The oldest index that the node remembers.")] = None
-    challenge: Annotated[str, Meta(description="Of the proof of work that is needed.")] = ""
+    oldest: Annotated[int | None, Meta(description="The oldest index that the node retains.")] = None
+    challenge: Annotated[str, Meta(description="The challenge of the required proof of work.")] = ""
     bits: Annotated[int, Meta(description="The number of leading zero bits that its hash needs.")] = 0
     ticket: Annotated[str, Meta(description="Send it with the second factor to finish the log-in.")] = ""
     reading: Annotated[ReadingView | None, Meta(description="How a refused table was read.")] = None

@@ -219,7 +219,7 @@ class ZoneRulesView(Struct, frozen=True):
     groups: list[GroupNameView]
     release_minutes: Annotated[
         int,
-        Meta(description="How long before a booking's start the zone opens to everybody; 0: never."),
+        Meta(description="How long before a booking's start the zone opens to all users; 0: never."),
     ]
     hidden: Annotated[bool, Meta(description="Its seats are hidden from people who may not book there.")]
     approval_minutes: Annotated[
@@ -308,18 +308,20 @@ class SpaceView(Struct, frozen=True):
     special_days: list[SpecialDaysView]
     zones: list[str]
     policy: PolicyView
-    zone_rules: Annotated[list[ZoneRulesView], Meta(description="All other zones are for everybody.")] = []
+    zone_rules: Annotated[
+        list[ZoneRulesView], Meta(description="All other zones are open to all users.")
+    ] = []
     group_policies: Annotated[
         list[GroupPolicyView], Meta(description="The first one whose group the user is in applies.")
     ] = []
     day_parts: Annotated[list[DayPartView], Meta(description="What `part` of a booking may name.")] = []
-    anonymous: Annotated[bool, Meta(description="Nobody but staff is shown who sits here.")] = False
+    anonymous: Annotated[bool, Meta(description="Only staff can see who sits here.")] = False
     seat_fields: Annotated[
-        list[SeatFieldView], Meta(description="Custom fields of the seats, besides their attributes.")
+        list[SeatFieldView], Meta(description="Custom fields of the seats, in addition to their attributes.")
     ] = []
     pictures: Annotated[
         list[FloorPictureView],
-        Meta(description="Behind the plans; see `GET /api/v1/spaces/{space_id}/picture`."),
+        Meta(description="The floor plan images; see `GET /api/v1/spaces/{space_id}/picture`."),
     ] = []
     keep_history_months: Annotated[
         int, Meta(description="Months after which bookings are anonymised; 0: never.")
@@ -341,11 +343,9 @@ class ManagedSpaceView(Struct, frozen=True):
     space: SpaceView
     retired: bool
     retired_seats: list[SeatView]
-    deletable: Annotated[
-        bool, Meta(description="It was never booked, and nobody waits for a seat in it.")
-    ] = False
+    deletable: Annotated[bool, Meta(description="It was never booked and has no waitlist entries.")] = False
     deletable_seats: Annotated[
-        list[str], Meta(description="The ids of seats that were never booked and that nobody waits for.")
+        list[str], Meta(description="The ids of seats that were never booked and have no waitlist entries.")
     ] = []
 
 
@@ -364,7 +364,7 @@ class SetupView(Struct, frozen=True):
     has_mail: bool
     has_backups: Annotated[bool, Meta(description="Backups are scheduled.")]
     has_public_url: bool
-    has_second_factor: Annotated[bool, Meta(description="Of the caller.")]
+    has_second_factor: Annotated[bool, Meta(description="Whether the caller has a second factor.")]
 
 
 class SpaceChangeView(Struct, frozen=True):
@@ -421,7 +421,7 @@ class BookingFiguresView(Struct, frozen=True):
     people: Annotated[int, Meta(description="Each once; guests count for each booking.")]
     minutes: int
     cancelled: int
-    no_shows: Annotated[int, Meta(description="Released because nobody had checked in.")]
+    no_shows: Annotated[int, Meta(description="Released because there was no check-in.")]
     lead_hours: Annotated[
         int | None,
         Meta(description="How long before its start a booking was made: the median, in whole hours."),

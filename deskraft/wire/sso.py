@@ -10,7 +10,7 @@ from deskraft.wire.fields import Instant, known
 
 
 class ProviderNameView(Struct, frozen=True):
-    """An identity provider, as everybody sees it."""
+    """An identity provider, as shown without a log-in."""
 
     id: str
     name: str
@@ -93,7 +93,7 @@ class SsoTestView(Struct, frozen=True):
 
 
 class ApplicantView(Struct, frozen=True):
-    """Somebody whose first log-in waits for approval. `login` is their own claim; `address` is verified by the provider."""
+    """A person whose first log-in waits for approval. `login` is their own claim; `address` is verified by the provider."""
 
     id: str
     provider: str
@@ -104,7 +104,7 @@ class ApplicantView(Struct, frozen=True):
 
 
 class SsoView(Struct, frozen=True):
-    """The settings of single sign-on. `break_glass` lists the only logins that may use a password; if it is empty, everybody may."""
+    """The settings of single sign-on. `break_glass` lists the only logins that may use a password; if it is empty, all users may."""
 
     providers: list[ProviderView]
     break_glass: list[str]

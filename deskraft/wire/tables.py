@@ -34,7 +34,7 @@ class ImportView(Struct, frozen=True):
     changed: int
     unchanged: Annotated[int, Meta(description="Rows that are already stored.")]
     skipped: Annotated[
-        int, Meta(description="Such as totals, and bookings that have begun or were cancelled.")
+        int, Meta(description="Such as totals, and bookings that have started or were cancelled.")
     ]
     as_guests: Annotated[int, Meta(description="Bookings of people without an account, under their name.")]
     lines: Annotated[
@@ -60,8 +60,8 @@ class ImportJobView(Struct, frozen=True):
     status: Annotated[
         str, known("receiving", "reading", "checking", "checked", "importing", "done", "refused", "stopped")
     ]
-    done: Annotated[int, Meta(description="Of this step: bytes while receiving, then rows.")]
-    total: Annotated[int, Meta(description="Of this step; 0 while it is unknown.")]
+    done: Annotated[int, Meta(description="Progress of this step: bytes while receiving, then rows.")]
+    total: Annotated[int, Meta(description="The total for this step; 0 while it is unknown.")]
     result: ImportView | None = None
     error_code: Annotated[str, Meta(description="Why it has stopped: the code of a problem.")] = ""
     error: str = ""

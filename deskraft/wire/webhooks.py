@@ -11,7 +11,7 @@ from deskraft.wire.sinks import SinkState
 
 
 class WebhookView(Struct, frozen=True):
-    """A webhook. `waiting` counts events that await a retry, and `dead_letters` those that have failed for good.
+    """A webhook. `waiting` counts events that await a retry, and `dead_letters` those that have failed permanently.
 
     `missed` counts events that left the feed before delivery, and `dropped` dead letters beyond the limit. Since `troubled_since`
     nothing could be delivered, for the reason `why`.
@@ -55,6 +55,6 @@ class WebhookTestView(Struct, frozen=True):
     """The result of a test event."""
 
     delivered: bool
-    status: Annotated[int | None, Meta(description="Of the answer; null: there was none.")]
+    status: Annotated[int | None, Meta(description="The status of the response; null if there was none.")]
     why: Annotated[str | None, Meta(description="Why it was not delivered.")]
     duration_ms: int

@@ -93,7 +93,7 @@ class Index:
             raise
         if mark is not None and mark[:2] != (FORMAT, self._origin):
             self.close()
-            raise sqlite3.DatabaseError("it is of another cluster or format")
+            raise sqlite3.DatabaseError("it belongs to another cluster or has another format")
         self.lost_rows: int = mark[5] if mark else view.lost_rows
         self.rows: int = mark[2] if mark else 0
         self.hash: bytes = mark[3] if mark else self._origin
@@ -232,7 +232,7 @@ class Index:
         execute("VACUUM")
         with self._lock:
             if execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()[0]:
-                raise sqlite3.OperationalError("another program has it open")
+                raise sqlite3.OperationalError("another process has it open")
         self.commit(self.rows, self.hash, redaction.serial)
 
     # Reading. The index may be ahead of the reader, who says how many `rows` there are.

@@ -79,7 +79,7 @@ class Indexer:
             raise sqlite3.DatabaseError("a segment was given up")
         if redact and index.redactions < view.redaction.serial:
             if self._disk.free_bytes() < 2 * self._path.stat().st_size + MIN_FREE_BYTES:
-                raise sqlite3.OperationalError("there is no room to redact it")
+                raise sqlite3.OperationalError("there is not enough disk space to redact it")
             index.redact(view.redaction)
         self.redactions = index.redactions
         if not self._proved and index.rows <= view.rows:  # else the replay has yet to get there
@@ -100,7 +100,7 @@ class Indexer:
             rows = segments.load(self._disk, view, segment)[lost:indexed]
             expected = chained(view.lost[segment].hash if lost else expected, rows)
         if index.hash != expected:
-            raise sqlite3.DatabaseError("it is of other rows")
+            raise sqlite3.DatabaseError("it was built from different rows")
         self._proved = True
 
     def _extend(self, index: Index, view: ArchiveView) -> None:
@@ -128,7 +128,7 @@ class Indexer:
             pending = list(view.pending_in(range(first, span.stop)))
             return view.without_lost(first, view.redaction.applied(pending))
         if self._disk.free_bytes() < MIN_FREE_BYTES:
-            raise StorageError(f"the disk has no room for {INDEX_NAME}: make room")
+            raise StorageError(f"not enough disk space for {INDEX_NAME}: free some space")
         return segments.load(self._disk, view, segment_of(first))[first - span.start :]
 
     def check(self, view: ArchiveView, segment: int) -> None:

@@ -98,7 +98,7 @@ class ArchiveKeeper:
 
     @property
     def is_stalled(self) -> bool:
-        """Whether a leader's snapshot waits for a segment of which no linked member has a sound copy."""
+        """Whether a leader's snapshot waits for a segment of which no linked member has an intact copy."""
         without = self._without_copy.get(segment_of(self.stored))
         return bool(self.missing_rows and without and without.issuperset(self._core().linked))
 

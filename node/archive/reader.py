@@ -171,7 +171,7 @@ class ArchiveReader:
 
     async def _on(self, threads: ThreadPoolExecutor, task: Callable[[], T]) -> T:
         if self._closed:
-            raise UnavailableError("this node takes no more reads of its archive now")
+            raise UnavailableError("this node has too many archive reads in progress")
         try:
             return await asyncio.get_running_loop().run_in_executor(threads, task)
         except (StorageError, OSError) as error:

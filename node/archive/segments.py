@@ -80,7 +80,7 @@ def pack(view: ArchiveView, segment: int, rows: list[Row]) -> bytes:
 
 def _unpack_block(view: ArchiveView, segment: int, block: int, data: bytes) -> list[Row]:
     if data[:4] != _crc(view, segment, block, data[4:]):
-        raise DamagedSegmentError(segment, "is damaged, or of another cluster")
+        raise DamagedSegmentError(segment, "is damaged, or belongs to another cluster")
     try:
         return _decode(zlib.decompress(data[4:]))
     except (zlib.error, ValueError) as error:
@@ -91,7 +91,7 @@ def unpack(view: ArchiveView, segment: int, data: bytes) -> list[Row]:
     """All rows of a file, checked by CRC only. Raises DamagedSegmentError."""
     blocks = int.from_bytes(data[len(MAGIC) : _HEAD_BYTES], "little")
     if not data.startswith(MAGIC) or len(data) < _HEAD_BYTES + 4 * (blocks + 1):
-        raise DamagedSegmentError(segment, "is damaged: it does not begin like a segment")
+        raise DamagedSegmentError(segment, "is damaged: it has no segment header")
     offsets = struct.unpack_from(f"<{blocks + 1}I", data, _HEAD_BYTES)
     rows: list[Row] = []
     for block, (first, end) in enumerate(pairwise(paced(offsets))):
@@ -110,7 +110,7 @@ def proved(view: ArchiveView, segment: int, found: list[Row]) -> list[Row]:
     kept = [*found[lost:stored], *pending[max(0, lost - stored) :]]
     before = view.lost[segment].hash if lost else view.hashes[segment]
     if lost < len(span) and chained(before, paced(kept)) != view.hashes[segment + 1]:
-        raise DamagedSegmentError(segment, "has other rows than the cluster has archived")
+        raise DamagedSegmentError(segment, "has rows that differ from those the cluster archived")
     return [LOST_ROW] * lost + view.redaction.applied(kept)
 
 

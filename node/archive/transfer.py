@@ -46,7 +46,7 @@ class SegmentSender:
     def on_want(self, peer_id: str, want: ArchiveWant, view: ArchiveView, index: int) -> None:
         """Answer with a chunk; an empty one when this member does not have the segment. `index` is the applied one."""
         if min(want.segment, want.offset_bytes, want.size_bytes - 1) < 0:
-            raise ProtocolError("a part of the archive is wanted that cannot exist")
+            raise ProtocolError("a peer requested a part of the archive that cannot exist")
         held = self._held.get(peer_id)
         if want.offset_bytes and held is not None and held[0] == want.segment:
             if not self._is_busy or want.offset_bytes < BUSY_CHUNK_BYTES:

@@ -35,7 +35,7 @@ class Turns:
         caller = CALLER.get()
         line = self._lines.get(caller) or _Line()
         if self._reads >= (MAX_READS if line.length else 2 * MAX_READS):
-            raise UnavailableError("this node takes no more reads of its archive now")
+            raise UnavailableError("this node has too many archive reads in progress")
         self._lines[caller] = line
         line.length += 1
         self._reads += 1

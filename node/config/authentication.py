@@ -72,7 +72,7 @@ def _hash_from(file: BinaryIO, offset: int) -> bytes:
     if found := _LINE.fullmatch(line):
         return found[1]
     if line or file.read(_LINE_BYTES).strip():
-        raise ValueError(f"the line after byte {offset} is no SHA-1 hash")
+        raise ValueError(f"the line after byte {offset} is not a SHA-1 hash")
     return _END
 
 

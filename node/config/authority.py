@@ -53,7 +53,7 @@ class Authority:
     def create(cls, folder: Path, cluster: str) -> Authority:
         """Make one. Raises `AuthorityError` where there is one already."""
         if (folder / f"{_AUTHORITY}.key").exists():
-            raise AuthorityError(f"there is an authority in {folder} already: issue and renew use it")
+            raise AuthorityError(f"a certificate authority already exists in {folder}: use issue or renew")
         key = ec.generate_private_key(ec.SECP256R1())
         name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, f"Deskraft {cluster}")])
         now = datetime.now(UTC)
@@ -74,7 +74,7 @@ class Authority:
             certificate = _read(folder, _AUTHORITY)
         except FileNotFoundError:
             raise AuthorityError(
-                f"there is no authority in {folder}: deskraft cluster certs init makes one"
+                f"there is no certificate authority in {folder}: create one with deskraft cluster certs init"
             ) from None
         except (OSError, ValueError, TypeError) as error:
             raise AuthorityError(f"the authority in {folder} cannot be read: {error}") from None

@@ -59,9 +59,7 @@ DAY_MINUTES = 24 * 60
 _NAME = re.compile(r"[a-z][a-z0-9_-]{0,31}")
 _NAME_RULE = "a lower-case Latin letter, then letters, digits, '-' or '_', 32 at most"
 _SEAT_ID = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,31}")
-_SEAT_ID_RULE = (
-    "Latin letters, digits, '.', '-' or '_', 32 at most; another name for people goes into {id, label}"
-)
+_SEAT_ID_RULE = "Latin letters, digits, '.', '-' or '_', 32 at most; for a display name use {id, label}"
 _ENV_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _LOGIN = re.compile(r"(?:[A-Za-z0-9._@+-]{3,64}|[А-Яа-яЁё0-9._@+-]{3,64})")
 _HOST_NAME = re.compile(
@@ -309,7 +307,7 @@ def _address(
     key: str, value: object, taken: set[tuple[str, int]], *, to_listen: bool = False
 ) -> tuple[str, int]:
     if not isinstance(value, str):
-        refuse_type(key, 'a text "host:port"', value)
+        refuse_type(key, 'a string "host:port"', value)
     host, colon, port_text = value.rpartition(":")
     if not colon or not host:
         raise Mistake(key, f'{shown(value)} is not "host:port"')
@@ -337,7 +335,7 @@ def _host(key: str, text: str, *, to_listen: bool) -> str:
     if ip.is_multicast or (ip.is_unspecified and not to_listen):
         raise Mistake(
             key,
-            f"{ip} cannot be dialled by the other members; name one address of this machine, and listen on all of them by bind",
+            f"{ip} cannot be dialled by the other members; give one address of this machine, and use bind to listen on all of them",
         )
     return str(ip)
 
@@ -421,7 +419,7 @@ def _timezone(key: str, value: object) -> str:
 def _clock(key: str, value: object, latest: int) -> int:
     """Minutes after midnight, of a time such as 9:00 or of a whole hour."""
     if not isinstance(value, str) and type(value) is not int:
-        refuse_type(key, 'a text such as "08:00"', value)
+        refuse_type(key, 'a string such as "08:00"', value)
     minutes = parse_clock(str(value))
     if minutes is None or minutes > latest:
         end = f"{latest // 60:02}:{latest % 60:02}"

@@ -199,7 +199,7 @@ def _sender(key: str, value: object) -> str:
     sender = take_text(key, value)
     name, address = parseaddr(sender)
     if not is_address(address) or not name.isprintable():
-        raise Mistake(key, f'{shown(sender)} is no mail address; "Desk <desk@example.org>" expected')
+        raise Mistake(key, f'{shown(sender)} is not an email address; "Desk <desk@example.org>" expected')
     return sender
 
 
@@ -217,14 +217,14 @@ def _security(key: str, value: object) -> Security:
     for known in _SECURITIES:
         if value == known:
             return known
-    raise Mistake(key, f"{shown(value)} is none of {', '.join(_SECURITIES)}")
+    raise Mistake(key, f"{shown(value)} is not one of {', '.join(_SECURITIES)}")
 
 
 def _page_url(key: str, value: object) -> str:
     text = take_text(key, value)
     parts = urlsplit(text)
     if parts.scheme not in ("http", "https") or not parts.netloc or parts.query or parts.fragment:
-        raise Mistake(key, f"{shown(text)} is no address of a page such as https://desk.example.org")
+        raise Mistake(key, f"{shown(text)} is not a URL such as https://desk.example.org")
     return text.rstrip("/")
 
 
@@ -250,9 +250,7 @@ def _nats(key: str, value: object, folder: Path) -> Nats:
     section.close()
     plain = [server for server in servers if not server.startswith("tls://") and not _is_loopback(server)]
     if plain and (user or tls != NatsTls()):
-        raise Mistake(
-            servers_key, f"neither a password nor a certificate goes without TLS; use tls:// in {plain[0]}"
-        )
+        raise Mistake(servers_key, f"a password or a certificate requires TLS; use tls:// in {plain[0]}")
     return Nats(
         servers,
         stream,
@@ -282,7 +280,7 @@ def _syslog(key: str, value: object, folder: Path) -> Syslog:
     if found is None or not 0 < (port := int(found[3] or SYSLOG_PORTS[found[1]])) <= 65535:
         raise Mistake(
             server_key,
-            f"{shown(given)} is no address such as tls://siem.example.org:6514 or tcp://127.0.0.1:514",
+            f"{shown(given)} is not an address such as tls://siem.example.org:6514 or tcp://127.0.0.1:514",
         )
     if found[1] == "tcp" and files != NatsTls():
         raise Mistake(server_key, "certificates need tls://")
@@ -314,7 +312,7 @@ def _nats_server(key: str, value: object) -> str:
         or parts.query
         or parts.fragment
     ):
-        raise Mistake(key, f"{shown(text)} is no address of a server such as nats://127.0.0.1:4222")
+        raise Mistake(key, f"{shown(text)} is not a server address such as nats://127.0.0.1:4222")
     if parts.username is not None or parts.password is not None:
         raise Mistake(key, "a password does not belong in the file; use user and password_env")
     return text
@@ -341,7 +339,7 @@ def _allowed(key: str, value: object) -> str:
         AllowedHosts.of((text,))
     except ValueError:
         raise Mistake(
-            key, f"{shown(text)} is no host name, IP address, network such as 10.0.0.0/8 or host:port"
+            key, f"{shown(text)} is not a host name, IP address, network such as 10.0.0.0/8 or host:port"
         ) from None
     return text
 

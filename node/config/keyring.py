@@ -63,9 +63,9 @@ class Keyring:
     def __init__(self, lines: Sequence[str], backup_keys: Sequence[BackupKey] = ()) -> None:
         """Take the lines themselves, the active one first. Raises `SecretError`."""
         if not lines:
-            raise SecretError("no secret in it")
+            raise SecretError("it contains no secret")
         if len(lines) > MAX_LINES:
-            raise SecretError(f"{len(lines)} secrets in it; at most {MAX_LINES}")
+            raise SecretError(f"it contains {len(lines)} secrets; at most {MAX_LINES} are allowed")
         extracted: dict[str, bytes] = {}
         for number, line in enumerate(lines, start=1):
             if len(line) < MIN_LINE_CHARACTERS:
@@ -73,7 +73,7 @@ class Keyring:
             pseudorandom_key = hmac.digest(_SALT, line.encode("utf-8"), "sha256")
             kid = _expand(pseudorandom_key, _KID_PURPOSE)[:_KID_BYTES].hex()
             if kid in extracted:
-                raise SecretError(f"secret {number} is there twice")
+                raise SecretError(f"secret {number} is listed twice")
             extracted[kid] = pseudorandom_key
         self._extracted = extracted
         self._derived: dict[bytes, DerivedKeys] = {}
@@ -91,8 +91,8 @@ class Keyring:
             return cls([line for line in lines if line and not line.startswith(("#", BACKUP_KEY_MARK))], keys)
         except RecoveryError as error:
             raise SecretError(
-                f"secret file {path}: a line {BACKUP_KEY_MARK.strip()} cannot be used: {error}. Copy it from another member, "
-                "or take it away and run deskraft init"
+                f"secret file {path}: a line {BACKUP_KEY_MARK.strip()} cannot be used: {error}. Copy it from "
+                "another member, or remove it and run deskraft init"
             ) from None
         except UnicodeDecodeError:
             raise SecretError(f"secret file {path}: not UTF-8 text") from None
@@ -113,9 +113,9 @@ class Keyring:
                 made.unlink(missing_ok=True)
             sync_directory_of(path.parent)
         except FileExistsError:
-            raise SecretError(f"secret file {path}: it is there already") from None
+            raise SecretError(f"secret file {path}: it already exists") from None
         except OSError as error:
-            raise SecretError(f"secret file {path}: cannot be made: {error.strerror}") from None
+            raise SecretError(f"secret file {path}: cannot be created: {error.strerror}") from None
         return cls([line])
 
     @staticmethod

@@ -46,7 +46,7 @@ def take_providers(key: str, value: object) -> tuple[ProviderSeed, ...]:
     """Read the list. Raises `Mistake`."""
     seeds = tuple(_seed(f"{key}[{i}]", each) for i, each in enumerate(take_items(key, value)))
     if len(seeds) > MAX_PROVIDERS or len({seed.provider.id for seed in seeds}) < len(seeds):
-        raise Mistake(key, f"at most {MAX_PROVIDERS} providers expected, each with another id")
+        raise Mistake(key, f"at most {MAX_PROVIDERS} providers expected, with unique ids")
     return seeds
 
 

@@ -20,7 +20,9 @@ def take_registration(key: str, section: Section) -> RegistrationRule | None:
     )
     domains: tuple[str, ...] = section.optional("registration_domains", (), take_domains)
     if (choice == "domain") != bool(domains):
-        raise Mistake(f"{key}.registration_domains", "needed with registration: domain, and only then")
+        raise Mistake(
+            f"{key}.registration_domains", "required with registration: domain, and not allowed otherwise"
+        )
     return RegistrationRule(cast("Registration", choice), domains) if choice else None
 
 

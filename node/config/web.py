@@ -153,4 +153,4 @@ def _network(key: str, value: object) -> Network:
     try:
         return ipaddress.ip_network(text)
     except ValueError:
-        raise Mistake(key, f"{shown(text)} is no network such as 10.0.0.0/8 or 10.0.0.7") from None
+        raise Mistake(key, f"{shown(text)} is not a network such as 10.0.0.0/8 or 10.0.0.7") from None

@@ -113,11 +113,13 @@ def refuse_type(key: str, expected: str, value: object) -> NoReturn:
     """Say what was expected and what was found; quotes cure most of it."""
     if value is None:
         raise Mistake(key, f"{expected} expected, but it is empty")
-    kind = {dict: "a mapping", list: "a list", str: "a text", bool: "true or false", int: "a number"}.get(
+    kind = {dict: "a mapping", list: "a list", str: "a string", bool: "true or false", int: "a number"}.get(
         type(value)
     )
     hint = (
-        "; write it in quotes" if expected.startswith("a text") and not isinstance(value, dict | list) else ""
+        "; write it in quotes"
+        if expected.startswith("a string") and not isinstance(value, dict | list)
+        else ""
     )
     raise Mistake(key, f"{expected} expected, not {kind or type(value).__name__} ({shown(value)}){hint}")
 
@@ -125,7 +127,7 @@ def refuse_type(key: str, expected: str, value: object) -> NoReturn:
 def take_text(key: str, value: object, pattern: re.Pattern[str] | None = None, rule: str = "") -> str:
     """A short printable text, whole in `pattern` when one is given; `rule` says the pattern in words."""
     if not isinstance(value, str):
-        refuse_type(key, "a text", value)
+        refuse_type(key, "a string", value)
     if not value.strip() or len(value) > MAX_TEXT_CHARACTERS or not value.isprintable():
         raise Mistake(key, f"1 to {MAX_TEXT_CHARACTERS} printable characters expected, not {shown(value)}")
     if pattern is not None and pattern.fullmatch(value) is None:
@@ -157,7 +159,7 @@ class Section:
             refuse_type(key, "a mapping", value)
         for name in value:
             if not isinstance(name, str):
-                raise Mistake(key, f"the key {shown(name)} is not a text; write it in quotes")
+                raise Mistake(key, f"the key {shown(name)} is not a string; write it in quotes")
         self._key = key
         self._left: dict[str, Any] = dict(value)
         self._known: list[str] = []
@@ -190,7 +192,7 @@ class Section:
         """Refuse the first key that is left."""
         for name in self._left:
             close = difflib.get_close_matches(name, self._known, n=1)
-            hint = f"; did you mean {close[0]}?" if close else f"; known here: {', '.join(self._known)}"
+            hint = f"; did you mean {close[0]}?" if close else f"; known keys: {', '.join(self._known)}"
             raise Mistake(self.key(_one_line(name)[:MAX_TEXT_CHARACTERS]), f"unknown key{hint}")
 
     def _refuse_unknown_like(self, missing: str) -> None:

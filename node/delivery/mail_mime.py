@@ -6,7 +6,7 @@ apply a later one to what they have. REQUEST and CANCEL with one UID and a growi
 Calendar update and remove events by. The recipient made the booking, so they take part already (`PARTSTAT=ACCEPTED`) and nobody waits for
 their answer (`RSVP=FALSE`). The organizer is the address that the mail comes from, in all of them: a CANCEL from another is ignored.
 
-The object stands there twice, as programs differ: among the alternatives, with its method in the type (RFC 6047, 2.4), for those that read
+The object is included twice, as mail clients differ: among the alternatives, with its method in the type (RFC 6047, 2.4), for those that read
 invitations; and as a file, for those that open attachments.
 
 `Message-ID` is made of the event's name and time, so the same event has the same one however often it is sent. `Auto-Submitted` (RFC 3834)

@@ -20,7 +20,7 @@ def validate_template(template: str) -> str | None:
     if unknown:
         return f"{{{unknown[0]}}} is not one of " + ", ".join(f"{{{name}}}" for name in NAMES)
     if "{" in (left := _NAME.sub("", template)) or "}" in left:
-        return "has a brace that belongs to none of " + ", ".join(f"{{{name}}}" for name in NAMES)
+        return "has a brace that is not part of " + ", ".join(f"{{{name}}}" for name in NAMES)
     return None
 
 

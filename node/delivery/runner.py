@@ -190,7 +190,7 @@ class OutboxRunner:
         except TimeoutError:
             result = Retry(f"no end within {seconds:g} s")
         except Exception as error:
-            log.exception("the transport of %s failed over event %s", sink.id, action.delivery.event_id)
+            log.exception("the transport of %s failed on event %s", sink.id, action.delivery.event_id)
             result = Retry(f"this node failed: {type(error).__name__}")
         if isinstance(result, Delivered):
             self._timed(max(0, self._host.now_ms() - action.delivery.event.at_ms) / 1000)
@@ -209,7 +209,7 @@ class OutboxRunner:
             )
             good = outcome.ok
             if outcome.code == "malformed":
-                log.error("a settlement of %s cannot be read: this is a bug", action.sink_id)
+                log.error("a delivery record of %s cannot be read: this is a bug", action.sink_id)
         except (UnavailableError, OutcomeUnknownError, OverloadedError):
             good = False  # the state will show what has become of it
         self.outbox.executed(action.sink_id, good, time.monotonic())

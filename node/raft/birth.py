@@ -60,7 +60,7 @@ class Birth:
         awaited, holders = self.awaits(), self._holders()
         if not awaited:
             return ""
-        listed = ", ".join(f"{id_} {'has data' if id_ in holders else 'is not here'}" for id_ in awaited)
+        listed = ", ".join(f"{id_} {'has data' if id_ in holders else 'is unreachable'}" for id_ in awaited)
         return f"this disk is empty, and a new cluster needs all its nodes, with empty disks: {listed}"
 
     def may_promise(self) -> bool:

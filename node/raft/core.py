@@ -232,7 +232,7 @@ class Core:
         days = leap_days(self.state.now_ms, self.clock.now_ms()) if self.clock.knows_majority() else 0
         if not days:
             return ""
-        return f"the clocks of a majority are {days} days ahead of the log: set them right; until then nothing is written"
+        return f"the clocks of a majority are {days} days ahead of the log: correct them; writes are paused until then"
 
     @property
     def leader_id(self) -> str | None:

@@ -79,5 +79,5 @@ class DigestCheck:
             )
             if max(votes.values(), default=0) + to_come < majority:
                 self.alarm = (
-                    f"members disagree about the state at entry {index}, and none has a majority on its side"
+                    f"members disagree about the state at entry {index}, and no digest has a majority"
                 )

@@ -184,7 +184,7 @@ class Engine(SyncObj):  # type: ignore[misc]  # the library ships no types
         self.doTick(0.0)
         if restored is not None and self.raftLastApplied < restored[1][1]:
             # The library swallows errors while loading; this is how one shows.
-            raise AssertionError("the consensus core did not take up the restored snapshot")
+            raise AssertionError("the consensus core did not load the restored snapshot")
 
     @replicated  # type: ignore[untyped-decorator]  # the library ships no types
     def deliver_entry(self, payload: bytes) -> None:

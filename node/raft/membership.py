@@ -59,7 +59,7 @@ class MemberEntry(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tr
         if len(disks) > MAX_GIVEN_UP:
             raise RefusedChangeError(
                 "change-refused",
-                f"{MAX_GIVEN_UP} disks of {self.id} have been given up, and no more can be remembered: remove it, and add a member with a new id",
+                f"{MAX_GIVEN_UP} disks of {self.id} have been replaced, which is the limit: remove it, and add a member with a new id",
             )
         return msgspec.structs.replace(self, voter=False, incarnation="", given_up=",".join(disks))
 
@@ -168,7 +168,7 @@ def changed(old: Configuration, change: Change) -> Configuration:
                 return old  # it is given up already
             if old.voters == (member.id,):
                 raise RefusedChangeError(
-                    "would-lose-quorum", f"{member.id} is the last voter; nobody else has the data"
+                    "would-lose-quorum", f"{member.id} is the last voter; no other member has the data"
                 )
             return _with(old, member.id, member.vacated())
         case "transfer":
@@ -200,7 +200,7 @@ def _with_promoted(old: Configuration, member: MemberEntry) -> Configuration:
     if member.voter:
         return old
     if member.incarnation == "":
-        raise RefusedChangeError("not-caught-up", f"{member.id} has never been here: start it first")
+        raise RefusedChangeError("not-caught-up", f"{member.id} has never connected: start it first")
     if len(old.voters) >= MAX_VOTERS:
         raise RefusedChangeError(
             "too-many-voters", f"the cluster has {MAX_VOTERS} voters, which is the limit"
@@ -290,13 +290,15 @@ def why_stopped(member_id: str, verdict: Verdict, *, had_data: bool) -> str:
     if verdict.code == "not-a-member":
         if had_data:
             return (
-                f"{member_id} was removed from the cluster (entry {verdict.index}). Delete its data directory, which holds everybody's data; "
-                "or add the member again, and it goes on from there"
+                f"{member_id} was removed from the cluster (entry {verdict.index}). Delete its data "
+                "directory, which contains all user data; or add the member again, and it resumes from that "
+                "directory"
             )
         return (
             f"{member_id} is not a member of the cluster: add it first, with deskraft cluster add {member_id}"
         )
     return (
-        f"the cluster knows {member_id} by another disk (entry {verdict.index}): what that one promised, this one does not know. "
-        f"If the old data directory still exists, start with it. If it is lost, run deskraft cluster replace {member_id} and start this node again"
+        f"the cluster has a different disk registered for {member_id} (entry {verdict.index}): this "
+        "disk lacks the votes and entries of that one. If the old data directory still exists, start "
+        f"with it. If it is lost, run deskraft cluster replace {member_id} and start this node again"
     )

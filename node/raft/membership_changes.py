@@ -44,7 +44,7 @@ POLL_SECONDS = 0.1
 
 NOT_LEADER = "not-leader"  # nothing was done; ask again (another leader, or a moment later)
 
-CHANGED_MEANWHILE = "leadership changed meanwhile"  # it may come to be all the same
+CHANGED_MEANWHILE = "the leader changed during the request"  # it may come to be all the same
 
 OnAnswer = Callable[[str, str, int], None]  # code, detail, index
 
@@ -110,7 +110,7 @@ class MembershipChanges:
         """Start the change or refuse it. `on_answer` is called exactly once, possibly before this returns."""
         core = self._core
         if not core.own_term_applied():
-            on_answer(NOT_LEADER, "this member does not lead, or not long enough", 0)
+            on_answer(NOT_LEADER, "this member is not the leader, or was elected too recently", 0)
             return
         try:
             if change.kind == "transfer":
@@ -136,12 +136,12 @@ class MembershipChanges:
         ):
             if self._transfer is None:
                 self._transfer = _Transfer(None, now + HAND_OVER_SECONDS, [])
-            on_answer(NOT_LEADER, "leadership is being handed over first", 0)
+            on_answer(NOT_LEADER, "leadership is being transferred first", 0)
             return
         if self._propose(wanted):
             self._wait(self._journal.membership.index, on_answer)
         else:
-            on_answer(NOT_LEADER, "leadership went at this moment", 0)
+            on_answer(NOT_LEADER, "leadership was lost during the request", 0)
 
     def _wait(self, index: int, on_answer: OnAnswer) -> None:
         if index <= self._core.applied_index:
@@ -164,7 +164,7 @@ class MembershipChanges:
             if not self._caught_up(new.by_id[member_id]):
                 raise RefusedChangeError(
                     "not-caught-up",
-                    f"{member_id} does not have nearly all entries yet, or is not heard; try again in a moment",
+                    f"{member_id} has not caught up yet, or is unreachable; try again in a moment",
                 )
         if new.voters == old.voters:
             return
@@ -178,15 +178,15 @@ class MembershipChanges:
         if len(alive) < new.majority:
             raise RefusedChangeError(
                 "would-lose-quorum",
-                f"of the {len(new.voters)} voters afterwards only {', '.join(alive) or 'none'} can be heard now, "
-                f"and {new.majority} are needed",
+                f"of the {len(new.voters)} voters after the change only {', '.join(alive) or 'none'} are "
+                f"reachable, and {new.majority} are needed",
             )
 
     def _refuse_while_alive(self, change: Change) -> None:
         core, member_id = self._core, change.member_id
         if change.kind == "replace" and member_id in self._present and core.reachable(member_id):
             raise RefusedChangeError(
-                "member-alive", f"{member_id} is here with its data: stop it first, or remove it"
+                "member-alive", f"{member_id} is running with its data: stop it first, or remove it"
             )
 
     def _caught_up(self, member: MemberEntry) -> bool:
@@ -310,14 +310,14 @@ class MembershipChanges:
             [to] if to else [voter_id for voter_id in configuration.voters if voter_id != self._node_id]
         )
         if not any(core.counts(voter_id) and core.reachable(voter_id) for voter_id in candidates):
-            raise RefusedChangeError("not-caught-up", f"{to or 'no other voter'} cannot be heard now")
+            raise RefusedChangeError("not-caught-up", f"{to or 'every other voter'} is unreachable")
         if all(core.clock.peer_is_outlier(voter_id) for voter_id in candidates):
             raise RefusedChangeError(
                 "wrong-clock",
-                f"the clock of {to or 'every other voter'} is wrong, so it refuses to lead: set it right first",
+                f"the clock of {to or 'every other voter'} is wrong, so it cannot lead: correct the clock first",
             )
         if self._transfer is not None:
-            raise RefusedChangeError("change-pending", "leadership is being handed over already")
+            raise RefusedChangeError("change-pending", "a leadership transfer is already in progress")
         self._transfer = _Transfer(to or None, now + HAND_OVER_SECONDS, [on_answer])
 
     def _try_transfer(self, transfer: _Transfer, now: float) -> None:
@@ -329,7 +329,9 @@ class MembershipChanges:
         self._transfer = None
         core.end_drain()
         for on_answer in transfer.answers:
-            on_answer("not-caught-up", "the other member did not take over in time; this one leads on", 0)
+            on_answer(
+                "not-caught-up", "the other member did not take over in time; this one remains the leader", 0
+            )
 
 
 def _unchanged_voters(old: Configuration, new: Configuration) -> set[str]:

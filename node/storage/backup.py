@@ -118,7 +118,7 @@ class _Writer:
     """Seals pieces, and keeps the two hashes that end the file."""
 
     def __init__(self, keys: Sequence[BackupKey]) -> None:
-        assert keys, "a backup that nobody could open"
+        assert keys, "a backup needs a key that can open it"
         self._keys = keys
         self._checksum = blake2b(_MAGIC, digest_size=_HASH_BYTES)
         self._content = _Content()
@@ -179,7 +179,7 @@ def _frames(path: Path) -> Iterator[bytes]:
             )
         if start != _MAGIC or left <= 0:
             raise CorruptBackupError(
-                f"{path.name} is not a complete backup: it does not begin like one, or is cut short"
+                f"{path.name} is not a complete backup: it has no backup header, or is truncated"
             )
         checksum = blake2b(start, digest_size=_HASH_BYTES)
         while left > 0:
@@ -191,7 +191,7 @@ def _frames(path: Path) -> Iterator[bytes]:
         checksum.update(_END)
         if left or file.read() != _END + checksum.digest():
             raise CorruptBackupError(
-                f"{path.name} is not a complete backup: it is damaged or cut short. Take another copy of it, or another backup"
+                f"{path.name} is not a complete backup: it is damaged or truncated. Take another copy of it, or another backup"
             )
 
 
@@ -226,22 +226,22 @@ def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
                 opened.append(piece)
     except RecoveryError as error:
         raise UnprovedBackupError(
-            f"this recovery key does not open {path.name} ({error}): it was made for another key, or somebody has changed it. "
-            "Try the recovery key that the cluster had then, or another backup"
+            f"this recovery key does not open {path.name} ({error}): it was made for another key, or has "
+            "been modified. Try the recovery key that the cluster had then, or another backup"
         ) from None
     wanted = key.backup_key.prove(content.digest())
     found = [proofs[at : at + PROOF_BYTES] for at in range(0, len(proofs), PROOF_BYTES)]
     if not any(hmac.compare_digest(wanted, proof) for proof in found):
         raise UnprovedBackupError(
-            f"{path.name} is FORGED: it was sealed for this recovery key by somebody who is no member of the cluster. "
-            "Do not use it; take a copy from where nobody could replace it"
+            f"{path.name} is FORGED: it is encrypted for this recovery key, but was not written by a "
+            "member of the cluster. Do not use it; take a copy from trusted storage"
         )
     try:
         return msgspec.msgpack.decode(opened[0], type=BackupHead), restore(iter(opened[1:]))
     except UnknownVersionError as error:
         raise StorageError(f"{path.name}: {error}") from None
     except (SnapshotError, IndexError, ValueError, msgspec.DecodeError) as error:
-        raise CorruptBackupError(f"{path.name} is proved, and cannot be read: {error}") from error
+        raise CorruptBackupError(f"{path.name} is authentic, but cannot be read: {error}") from error
 
 
 def archive_of(path: Path, key: RecoveryKey, state: State) -> Iterator[bytes]:
@@ -264,7 +264,9 @@ def restore_cluster(path: Path, config: Config, key: RecoveryKey, *, revoke_acce
     folders = {node_id: config.data_dir / node_id for node_id in sorted(config.nodes)}
     for folder in folders.values():
         if folder.exists() and any(folder.iterdir()):
-            raise StorageError(f"{folder} is not empty: a restore makes new members and never touches others")
+            raise StorageError(
+                f"{folder} is not empty: a restore creates new members and never overwrites existing data"
+            )
     head, state = read(path, key)
     if head.cluster != config.cluster:
         raise StorageError(

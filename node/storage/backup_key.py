@@ -67,7 +67,7 @@ class BackupKey:
         except ValueError:
             whole = False
         if not whole:  # found now, and not when the first backup has to be proved
-            raise RecoveryError("it is mistyped or cut short")
+            raise RecoveryError("it is mistyped or truncated")
         return cls(recipient, proof_key)
 
     @property

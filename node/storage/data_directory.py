@@ -125,9 +125,9 @@ def read_identity(
 
 
 def owner_of(disk: Disk) -> DiskIdentity:
-    """Whose directory it is, as it stands there: nothing is written. Raises StorageError."""
+    """Whose directory it is, as it is recorded: nothing is written. Raises StorageError."""
     if is_new(disk):
-        raise StorageError(f"there is no {_IDENTITY}: no member has lived here")
+        raise StorageError(f"there is no {_IDENTITY}: this is not a member's data directory")
     return _parsed(disk.read(_IDENTITY))
 
 
@@ -150,7 +150,7 @@ def _parsed(raw: bytes) -> DiskIdentity:
         if found.format:
             raise StorageError(MIGRATE_FIRST)
         if found.version > _VERSION:
-            raise StorageError(f"the data has version {found.version}; this program reads version {_VERSION}")
+            raise StorageError(f"the data has version {found.version}; this release reads version {_VERSION}")
         identity = msgspec.json.decode(raw, type=DiskIdentity)
     except ValueError as error:  # msgspec's own, or a text that is not UTF-8
         raise StorageError(f"{_IDENTITY} is damaged: {error}") from error
@@ -206,8 +206,9 @@ def check_members(opened: Opened, identity: DiskIdentity, named: ConfigurationAt
         return ""
     listed = ", ".join(f"{id_} ({raft})" for id_, (raft, _) in sorted(ours.items()))
     return (
-        f"the nodes that cluster.yml names are not the members of the cluster (entry {latest.index}): {listed}. "
-        "The file says how this node reaches those that it names, and nothing else any more; deskraft cluster changes the members"
+        f"the nodes that cluster.yml names are not the members of the cluster (entry {latest.index}): "
+        f"{listed}. The file now only sets how this node reaches the nodes it lists; use deskraft "
+        "cluster to change the members"
     )
 
 
@@ -222,9 +223,10 @@ def refuse_unknown_address(opened: Opened, node_id: str, raft: str, api: str) ->
         return
     if (_port(member.raft), _port(member.api)) != (_port(raft), _port(api)):
         raise StorageError(
-            f"the cluster knows {node_id} at {member.raft} (peers) and {member.api} (API), and nobody would find it at {raft} and {api}: "
-            f"give it those addresses again, or run deskraft cluster move {node_id} --raft {raft} --api {api}. "
-            "If that was said already, start it over an empty folder"
+            f"the cluster has {node_id} registered at {member.raft} (peers) and {member.api} (API), so it "
+            f"would be unreachable at {raft} and {api}: restore those addresses, or run deskraft cluster "
+            f"move {node_id} --raft {raft} --api {api}. If you have already run that, start it with an "
+            "empty folder"
         )
 
 
@@ -260,14 +262,14 @@ def open_storage(
     if not names:
         if journal.first_index != 1:
             raise CorruptJournalError(
-                f"the journal begins at entry {journal.first_index} and there is no snapshot of what was before"
+                f"the journal begins at entry {journal.first_index} and there is no snapshot of the earlier entries"
             )
         return Opened(log, journal, None, State(versions))
     if not recovered:
         # A member journals its term and vote before it can have a snapshot, and starting over leaves a frame as well.
         raise CorruptJournalError(
-            f"there is {names[-1]} and no journal: this member's later votes and acknowledged entries are lost. "
-            f"Do not delete anything by guess: {FETCH_ANEW}, or restore a backup"
+            f"there is {names[-1]} and no journal: this member's later votes and acknowledged entries are "
+            f"lost. Do not delete individual files: {FETCH_ANEW}, or restore a backup"
         )
     head, state = snapshot_files.load(disk, names[-1], versions=versions)
     journal.base = head.placed

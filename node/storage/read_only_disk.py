@@ -40,7 +40,7 @@ class ReadOnlyDisk:
         except BlockingIOError:
             self.close()
             raise StorageError(
-                f"{path} is in use by a running member: stop that one first, or ask it: deskraft cluster verify"
+                f"{path} is in use by a running member: stop it first, or verify it online: deskraft cluster verify"
             ) from None
         except PermissionError:
             raise StorageError(f"{path} cannot be read by this user") from None
@@ -101,4 +101,4 @@ class ReadOnlyDisk:
         self._refuse(".")
 
     def _refuse(self, name: str) -> NoReturn:
-        raise AssertionError(f"{self._path / name} is only looked at")
+        raise AssertionError(f"{self._path / name} is opened read-only")

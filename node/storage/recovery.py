@@ -105,7 +105,7 @@ def best_survivor(
     compare(sound := [each for each in examined if each.proved])
     if not all(each.proved for each in sound):
         raise UnfitError(
-            "these members contradict each other: choose one of them, and name it alone", examined
+            "these members contradict each other: choose one of them, and pass only its folder", examined
         )
     if best.state.index == 0:
         raise UnfitError("nothing has ever been written there", examined)
@@ -117,8 +117,8 @@ def best_survivor(
         voters = survivor.members.voters
         here = " and ".join(id_ for id_ in voters if id_ not in survivor.lost)
         raise UnfitError(
-            f"nothing is lost: {here} are enough of the voters {', '.join(voters)}. "
-            "Start them as always, and replace the others: deskraft cluster replace ID",
+            f"nothing is lost: {here} are a majority of the voters {', '.join(voters)}. Start them as "
+            "usual, and replace the others: deskraft cluster replace ID",
             examined,
         )
     return examined, survivor
@@ -136,20 +136,20 @@ def _check_skips(failures: list[Failure], skip: Collection[Position], examined: 
     ]
     if failures:
         lines.append(
-            f"To leave out what fails, repeat with {skip_options(each.step for each in failures)} ({RUNBOOK})"
+            f"To skip what fails, repeat with {skip_options(each.step for each in failures)} ({RUNBOOK})"
         )
     else:
-        lines.append("Nothing fails under this program. If the nodes run the same one, start them as always")
+        lines.append("Nothing fails under this release. If the nodes run the same one, start them as usual")
     raise UnfitError("\n".join(lines), examined)
 
 
 def _resuming(survivor: Survivor, examined: list[Examined]) -> Survivor:
     resumed = skipping.suspended(survivor.state)
     if not resumed:
-        raise UnfitError("nothing is suspended: start the nodes as always", examined)
+        raise UnfitError("nothing is suspended: start the nodes as usual", examined)
     if not survivor.has_majority:
         raise UnfitError(
-            f"this takes the folders of a majority of the voters: add --from for {' or '.join(survivor.lost)}",
+            f"this requires the folders of a majority of the voters: add --from for {' or '.join(survivor.lost)}",
             examined,
         )
     survivor.state.timers.suspended.clear()  # loading the new snapshot sets their timers again
@@ -194,7 +194,7 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
     """
     if survivor.cluster != config.cluster:
         raise StorageError(
-            f"the files are of cluster {survivor.cluster}, and cluster.yml names {config.cluster}: they must be the same"
+            f"the files belong to cluster {survivor.cluster}, and cluster.yml names {config.cluster}: they must be the same"
         )
     name = data_directory.random_incarnation()[:8]
     places = {node_id: config.data_dir / node_id for node_id in sorted(config.nodes)}
@@ -217,8 +217,9 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
         sync_directory_of(config.data_dir)
     except OSError as error:  # it may be a disk of its own
         raise StorageError(
-            f"{error.filename} cannot be renamed ({error.strerror}). The folders of the new members are whole: {config.data_dir}/*.new-{name}. "
-            "Move the content of each into its place, after what is there has been moved away"
+            f"{error.filename} cannot be renamed ({error.strerror}). The folders of the new members are "
+            f"complete: {config.data_dir}/*.new-{name}. Move the old files away, then move the content of "
+            "each new folder into place"
         ) from None
     return Recovered(made, list(places.values()), kept)
 

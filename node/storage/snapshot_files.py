@@ -133,14 +133,14 @@ def load(
         raise OtherProgramError(str(error)) from None
     except (SnapshotError, ValueError, msgspec.DecodeError) as error:
         raise CorruptSnapshotError(
-            f"{name} is damaged ({error}). Do not delete anything by guess: {FETCH_ANEW}, or restore a backup"
+            f"{name} is damaged ({error}). Do not delete individual files: {FETCH_ANEW}, or restore a backup"
         ) from error
 
 
 def _load(disk: Disk, name: str, suffix: str, versions: range) -> tuple[SnapshotHead, State]:
     start = disk.read(name + suffix, 0, 16)
     if start[:8] != _MAGIC:
-        raise ValueError("it does not begin like a snapshot")
+        raise ValueError("it has no snapshot header")
     length = int.from_bytes(start[8:12], "little")
     header = disk.read(name + suffix, 16, length)
     if len(header) != length or zlib.crc32(header).to_bytes(4, "little") != start[12:16]:

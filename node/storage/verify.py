@@ -80,8 +80,8 @@ class Examined(Struct):
     def line(self) -> str:
         """A one-line summary of the check."""
         if self.unproved:
-            return f"{self.subject}: whole, and undamaged since it was written"
-        whose = f"{self.node_id} of {self.cluster}" if self.cluster else "of nobody known"
+            return f"{self.subject}: complete, and undamaged since it was written"
+        whose = f"{self.node_id} of {self.cluster}" if self.cluster else "unknown owner"
         return (
             f"{self.subject} ({whose}): entry {self.index}, digest {self.digest or '?'}; {self.bookings} bookings; "
             f"{self.snapshots} snapshots, {self.entries} entries replayed, {self.outcomes} cached outcomes found"
@@ -125,8 +125,8 @@ def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
         if key is None:
             backup.check(path)
             examined.unproved.append(
-                "who made it, and what is in it. That takes the recovery key: repeat with --identity KEYFILE "
-                "or, for a cluster that never ran deskraft init, with --secret-file FILE"
+                "its origin and contents. That requires the recovery key: repeat with --identity KEYFILE or, "
+                "for a cluster that never ran deskraft init, with --secret-file FILE"
             )
             return examined
         head, state = backup.read(path, key)
@@ -139,7 +139,9 @@ def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
     # an older one is as genuine as the last
     examined.notes.append(f"made {head.made_at:%Y-%m-%d %H:%M:%S} UTC")
     if state.index > head.index:
-        examined.faults.append(f"it says entry {head.index} and holds the state of {state.index}")
+        examined.faults.append(
+            f"its header gives entry {head.index}, but it holds the state at {state.index}"
+        )
     _sum_up(examined, state)
     return examined
 
@@ -191,7 +193,7 @@ def compare(examined: list[Examined]) -> None:
         )
         index = max(shared, default=None)
         if one.cluster != other.cluster:
-            other.notes.append(f"of another cluster than {one.subject}: not compared")
+            other.notes.append(f"belongs to a different cluster than {one.subject}: not compared")
         elif index is None:
             other.notes.append(f"no entry in common with {one.subject}: not compared")
         elif one.trail[index] != other.trail[index]:
@@ -200,8 +202,8 @@ def compare(examined: list[Examined]) -> None:
             )
         elif one.digest == other.digest and one.state_hash != other.state_hash:
             other.faults.append(
-                f"other rows than {one.subject}, though the same was done to both: one of them has a wrong state. "
-                "Compare with a third member"
+                f"its rows differ from those of {one.subject} after the same entries: one of them has a wrong "
+                "state. Compare with a third member"
             )
 
 
@@ -224,7 +226,7 @@ def _examine(
     names = snapshots.published(disk)
     examined.snapshots = len(names)
     if names and not scanned:
-        examined.faults.append(f"there is {names[-1]} and no journal: term and vote are forgotten")
+        examined.faults.append(f"there is {names[-1]} and no journal: the term and vote are lost")
     if not names and journal.first_index != 1:
         examined.faults.append(f"the journal begins at entry {journal.first_index} and there is no snapshot")
         return None
@@ -311,12 +313,12 @@ class _Replay:
             elif self.state.checksum() != state.checksum():
                 ours, theirs = table_checksums(self.state), table_checksums(state)
                 tables = ", ".join(table for table in ours if ours[table] != theirs[table]) or "the header"
-                examined.faults.append(f"{name}: not the state that the replay gives; different: {tables}")
+                examined.faults.append(f"{name}: differs from the replayed state in: {tables}")
             membership = (
                 None if head.last_index < journal.base.index else journal.membership_at(head.last_index)
             )
             if membership is not None and membership.index and membership != head.placed:
-                examined.faults.append(f"{name}: another configuration than the journal's at that entry")
+                examined.faults.append(f"{name}: its configuration differs from the journal's at that entry")
         elif self._begun and self._at > 1:
             examined.notes.append(
                 f"{name}: the journal does not lead here from entry {self._at}; replaying from this snapshot"
@@ -418,7 +420,7 @@ def faults_of_state(state: State) -> Iterator[str]:
             for day, mask in day_masks(booking.start_cell, booking.end_cell):
                 taken[day] = taken.get(day, 0) | mask
         if taken != state.occupancy.seat(space_id, seat_id):
-            yield f"what is taken of seat {seat_id} in {space_id} is not what its bookings take"
+            yield f"the occupancy of seat {seat_id} in {space_id} does not match its bookings"
 
 
 def _sum_up(examined: Examined, state: State) -> None:
@@ -432,7 +434,7 @@ def _sum_up(examined: Examined, state: State) -> None:
         examined.index = state.index
     try:
         if restore(state.freeze().chunks()).checksum() != state_hash:
-            examined.faults.append("a snapshot of the state gives another state")
+            examined.faults.append("the state changes after a snapshot round trip")
     except SnapshotError as error:
         examined.faults.append(f"a snapshot of the state cannot be read back: {error}")
 

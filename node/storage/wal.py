@@ -195,7 +195,7 @@ def scan_journal(disk: Disk, segment_bytes: int = SEGMENT_BYTES) -> list[tuple[i
         if scanned and number != scanned[-1][0] + 1:
             raise CorruptJournalError(f"a segment is missing between {scanned[-1][1]} and {name}")
         if not segment.payloads:
-            raise CorruptJournalError(f"{name}: nothing is left of what was in it")
+            raise CorruptJournalError(f"{name}: all of its content is lost")
         scanned.append((number, name, segment))
         sequence = segment.next_sequence
     _demand_last(last_marked(disk), scanned)
@@ -208,7 +208,7 @@ def _demand_last(marked: int | None, scanned: list[tuple[int, str, ScannedSegmen
         # The process may have died between the first frame of all and its confirmation.
         if len(scanned) > 1 or any(len(segment.payloads) > 1 for _, _, segment in scanned):
             raise CorruptJournalError(
-                f"the journal lacks the file {_PREFIX}…{_LAST_SUFFIX}, which says where it ends"
+                f"the journal lacks the file {_PREFIX}…{_LAST_SUFFIX}, which records where it ends"
             )
     elif marked > (scanned[-1][0] if scanned else 0):
         raise CorruptJournalError(

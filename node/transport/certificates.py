@@ -140,7 +140,7 @@ def _context(protocol: int, key: str, files: TlsConfig) -> tuple[Context, float]
     context = Context(protocol)
     try:
         if files.key_file.stat().st_mode & 0o007:
-            raise Mistake(f"{key}.key_file", f"everybody may read it; run: chmod o-rwx {files.key_file}")
+            raise Mistake(f"{key}.key_file", f"it is world-readable; run: chmod o-rwx {files.key_file}")
     except OSError as error:
         raise Mistake(f"{key}.key_file", _unreadable(files.key_file, error)) from None
     try:

@@ -114,7 +114,7 @@ class DialledLink(asyncio.Protocol):
             return  # `connection_lost` follows; uvloop raises at a write to a closed transport
         self.transport.write(b"".join(unsent))
         if self.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
-            self._abort("it does not take what is sent")
+            self._abort("it is not reading the data sent to it")
 
     def _abort(self, why: str) -> None:
         log.warning("link to %s closed: %s", self._peer_id, why)
@@ -207,7 +207,7 @@ class AcceptedLink(asyncio.Protocol):
     def close(self, why: str) -> None:
         """Break the link and say why in the log."""
         assert self.transport is not None
-        log.warning("link from %s closed: %s", self.peer_id or "a stranger", why)
+        log.warning("link from %s closed: %s", self.peer_id or "an unidentified peer", why)
         self.transport.abort()
 
     def connection_lost(self, exc: Exception | None) -> None:

@@ -144,21 +144,21 @@ class Dialler:
     def received(self, data: bytes) -> bytes:
         """Take bytes of the answer. After a welcome: what has to be sent before any frame. Raises LinkError."""
         if self.verdict is not None:
-            raise LinkError("it spoke on a link that is ours to speak on")
+            raise LinkError("it sent data on an outbound-only link")
         self._received += data
         if int.from_bytes(self._received[:2], "little") > MAX_ANSWER_BYTES:
-            raise LinkError("its answer to our hello is too long")
+            raise LinkError("its handshake response is too long")
         parts = _unpacked(self._received)
         if parts is None:
             return b""
         raw, mac = parts
         expected = keyed_mac(self._accept_key, self._hello, raw)
         if not hmac.compare_digest(mac, expected) or len(self._received) > 2 + len(raw) + len(mac):
-            raise LinkError("its answer to our hello is not authentic")
+            raise LinkError("its handshake response is not authentic")
         try:
             self.verdict = _answer_decoder.decode(raw).verdict
         except ValueError as error:
-            raise LinkError(f"its answer to our hello is not one that we know: {error}") from error
+            raise LinkError(f"its handshake response is not recognised: {error}") from error
         if self.verdict.code:
             return b""
         self._key = _FrameKey(self._session_key, self._hello, raw)
@@ -193,7 +193,7 @@ class Listener:
             raise UnauthenticatedPeerError("its hello is too long")
         if self._buffer[2:3] not in (b"", _HELLO_BEGINS):
             # At once: a member that tries TLS first falls back to plaintext as soon as it is refused.
-            raise UnauthenticatedPeerError("it speaks another protocol")
+            raise UnauthenticatedPeerError("it uses a different protocol")
         parts = _unpacked(self._buffer)
         if parts is None:
             return b""
@@ -217,12 +217,12 @@ class Listener:
         except ValueError as error:  # msgspec's own, or a text that is not UTF-8
             raise UnauthenticatedPeerError("its hello cannot be read") from error
         if hello.kid not in party.secret.kids:
-            raise UnauthenticatedPeerError("its key is not one of ours")
+            raise UnauthenticatedPeerError("its key is not in this node's secret file")
         if not hmac.compare_digest(mac, keyed_mac(self._derive(_HELLO, hello.kid), raw)):
             raise UnauthenticatedPeerError("its hello is not authentic")
         addressed = (hello.version, hello.cluster, hello.receiver) == (_VERSION, party.cluster, party.node_id)
         if not addressed or hello.introduction.member_id == party.node_id:
-            raise UnauthenticatedPeerError("its hello is not for us")
+            raise UnauthenticatedPeerError("its hello is addressed to another node")
         return hello
 
     def frames(self) -> Iterator[bytes]:

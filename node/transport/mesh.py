@@ -49,11 +49,11 @@ Address = tuple[str, int]
 
 _REFUSALS = {
     "not-a-member": "not a member of the cluster",
-    "other-disk": "the cluster knows it by another disk",
-    "other-founding": "its cluster was founded another time (after deskraft migrate: see its --help)",
+    "other-disk": "the cluster has a different disk registered for it",
+    "other-founding": "its cluster id differs (after deskraft migrate: see its --help)",
     OTHER_HOST: "its certificate is for another host",
-    OTHER_RULES: "its program and ours apply commands by different rules. Run releases on every node that work together",
-    OTHER_VERSION: "its program does not know the version that the cluster works by. Install the one that the others run",
+    OTHER_RULES: "its build applies commands by different rules. Install compatible releases on all nodes",
+    OTHER_VERSION: "its release does not support the cluster's version. Install the release that the other members run",
 }
 
 
@@ -440,7 +440,7 @@ class _Dialling:
 
     def _note_tls_failure(self, error: OSError) -> None:
         self._tls_failed = True
-        why = "it does not speak TLS"
+        why = "it does not support TLS"
         if isinstance(error, ssl.SSLCertVerificationError):
             why = f"its certificate is refused: {error.verify_message}"
         elif isinstance(error, TimeoutError):
@@ -472,9 +472,9 @@ class _Dialling:
             self._silent += 1
             if self._silent & (self._silent - 1) == 0:
                 log.warning(
-                    "%s (%s:%d) closed our handshake, %d without an answer by now: %sare cluster, secret_file and release the same there?"
+                    "%s (%s:%d) closed our handshake (%d unanswered so far): %sare cluster, secret_file and release the same there?"
                     if in_time
-                    else "%s (%s:%d) leaves our handshake open, %d without an answer by now: %sdoes it hang, or is the network cut?",
+                    else "%s (%s:%d) leaves our handshake open (%d unanswered so far): %sis it hung, or is the network down?",
                     *where,
                     self._silent,
                     "does it refuse our certificate, or " if sealed else "",
@@ -505,6 +505,6 @@ def parse_address(raft: str) -> Address | None:
     host, _, port = raft.rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not host or not (port.isascii() and port.isdigit()) or not 0 < int(port) < 1 << 16:
-        log.warning("a member said that it listens at %r, which is not an address", raft)
+        log.warning("a member advertised %r, which is not a valid address", raft)
         return None
     return host, int(port)

@@ -106,7 +106,7 @@ class TlsServer:
         try:
             begins_tls = await self._begins_tls(connection)
             if not begins_tls and not self._in_clear():
-                self._on_refused("it does not speak TLS")
+                self._on_refused("it does not support TLS")
                 return
             self._ours.remove(connection)
             if begins_tls:
@@ -124,7 +124,7 @@ class TlsServer:
         except OSError:  # it went away, or took too long (TimeoutError is one)
             pass
         except Exception:  # a bug triggered by a client closes its connection, not the node
-            log.exception("a connection could not begin")
+            log.exception("a connection could not be started")
 
     async def _begins_tls(self, connection: socket.socket) -> bool:
         """Raises OSError when nothing comes."""

@@ -20,23 +20,23 @@ def _load_start(tables: Tables, start: bytes) -> None:
 
 
 def _load_erased(tables: Tables, user_id: str) -> None:
-    require(user_id in tables.accounts.users, "archived rows of nobody")
+    require(user_id in tables.accounts.users, "archived rows for an unknown user")
     tables.archive.erased.append(user_id)
 
 
 def _load_usage(tables: Tables, usage: ArchivedUsage) -> None:
-    require(0 < len(usage.starts) == len(usage.cells), "usage of no time")
+    require(0 < len(usage.starts) == len(usage.cells), "usage record with an invalid time")
     tables.archive.put_usage(usage)
 
 
 def _load_lost(tables: Tables, lost: LostRows) -> None:
-    require(0 <= lost.segment < len(tables.archive.starts), "lost rows of no segment")
+    require(0 <= lost.segment < len(tables.archive.starts), "lost rows for an unknown segment")
     tables.archive.put_lost(lost)
 
 
 def _counts(of: Callable[[Tables], Positions]) -> Entry:
     def load(tables: Tables, count: ArchivedCount) -> None:
-        require(count.user_id in tables.accounts.users, "archived rows of nobody")
+        require(count.user_id in tables.accounts.users, "archived rows for an unknown user")
         of(tables).counts[count.user_id] = count
 
     return ArchivedCount, lambda tables, _: listed(of(tables).counts.values()), load

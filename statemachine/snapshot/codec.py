@@ -185,14 +185,14 @@ def _fill(tables: Tables, chunks: Iterable[bytes]) -> None:
     stream = bodies(chunks)
     header = _decode_header(next(stream, b""), tables.versions)
     pieces = map(_decoder.decode, stream)
-    require(len(header.digest) == DIGEST_BYTES, "with a digest of the wrong length")
+    require(len(header.digest) == DIGEST_BYTES, "the digest has the wrong length")
     trailer: Trailer | None = None
     frames = 1
     loaded = dict.fromkeys(TABLES, 0)
     coming = list(TABLES)  # the table of the last rows, and those that may still follow it
     for piece in pieces:
         frames += 1
-        require(trailer is None, "something follows the trailer")
+        require(trailer is None, "unexpected data after the trailer")
         if isinstance(piece, Trailer):
             trailer = piece
         elif isinstance(piece, Rows):
@@ -207,7 +207,7 @@ def _fill(tables: Tables, chunks: Iterable[bytes]) -> None:
         else:
             raise SnapshotError("snapshot: a second header")
     if trailer is None:
-        raise SnapshotError("snapshot: cut short")
+        raise SnapshotError("snapshot: truncated")
     require(trailer.frames == frames, "frames are missing")
     require(loaded == dict.fromkeys(TABLES, 0) | header.counts, "rows are missing")
     tables.index = header.index
@@ -216,7 +216,9 @@ def _fill(tables: Tables, chunks: Iterable[bytes]) -> None:
     tables.now_ms = header.now_ms
     tables.version = header.version
     tables.upgrades_held = header.upgrades_held
-    require(header.version >= BOUNDED_VERSION or tables.sso.removed is None, "an identity at no provider")
+    require(
+        header.version >= BOUNDED_VERSION or tables.sso.removed is None, "identity for an unknown provider"
+    )
     tables.find_erasing()
     require(checksum_of(tables) == trailer.checksum, "the restored state is not the one that was written")
 
@@ -226,7 +228,7 @@ def _decode_header(body: bytes, versions: range) -> Header:
         beginning = _beginning_decoder.decode(body)
     except ValueError:
         raise SnapshotError("snapshot: does not begin with a header") from None
-    require(beginning.format == FORMAT, "of another format")
+    require(beginning.format == FORMAT, "unsupported format")
     if beginning.version not in versions:
         raise UnknownVersionError(beginning.version, versions)
     header = _decoder.decode(body)

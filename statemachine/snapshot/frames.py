@@ -42,7 +42,7 @@ def bodies(chunks: Iterable[bytes]) -> Iterator[bytes]:
         waiting += chunk
         while len(waiting) >= head:
             length = int.from_bytes(waiting[:_LENGTH_BYTES], "big")
-            require(length <= MAX_BODY_BYTES, "a frame too long")
+            require(length <= MAX_BODY_BYTES, "frame too long")
             if len(waiting) < head + length:
                 break
             link = bytes(waiting[_LENGTH_BYTES:head])
@@ -51,4 +51,4 @@ def bodies(chunks: Iterable[bytes]) -> Iterator[bytes]:
             chain, _ = frame(chain, body)
             require(chain == link, "damaged, or not in order")
             yield body
-    require(not waiting, "cut short")
+    require(not waiting, "truncated")

@@ -110,30 +110,30 @@ def _table(name: str, row_type: type[Row], freeze: Freeze) -> Callable[[Load[Row
 
 @_table("groups", Group, lambda tables, _: listed(tables.accounts.groups.values()))
 def _load_group(tables: Tables, group: Group) -> None:
-    require(group.id not in tables.accounts.groups, "a group twice")
+    require(group.id not in tables.accounts.groups, "duplicate group")
     tables.accounts.put_group(group)
 
 
 @_table("spaces", Space, lambda tables, _: one_by_one(tables.spaces.by_id.values()))
 def _load_space(tables: Tables, space: Space) -> None:
-    require(space.id not in tables.spaces.by_id, "a space twice")
+    require(space.id not in tables.spaces.by_id, "duplicate space")
     tables.put_space(space)
 
 
 @_table("space_rules", SpaceRules, lambda tables, _: one_by_one(tables.spaces.rules.values()))
 def _load_space_rules(tables: Tables, rules: SpaceRules) -> None:
-    require(rules.space_id not in tables.spaces.rules, "rules of a space twice")
-    require(rules.space_id in tables.spaces.by_id, "rules of no space")
-    require(named_groups(rules) <= tables.accounts.groups.keys(), "rules for no group")
+    require(rules.space_id not in tables.spaces.rules, "duplicate space rules")
+    require(rules.space_id in tables.spaces.by_id, "rules for an unknown space")
+    require(named_groups(rules) <= tables.accounts.groups.keys(), "rules for an unknown group")
     tables.spaces.put_rules(rules)
 
 
 @_table("seat_details", SeatDetails, lambda tables, _: listed(tables.spaces.seat_details.values()))
 def _load_seat_details(tables: Tables, details: SeatDetails) -> None:
-    require(tables.spaces.details_of(details.space_id, details.seat_id) is None, "details of a seat twice")
-    require(details.space_id in tables.spaces.by_id, "details of no space")
+    require(tables.spaces.details_of(details.space_id, details.seat_id) is None, "duplicate seat details")
+    require(details.space_id in tables.spaces.by_id, "seat details for an unknown space")
     is_listed = any(seat.id == details.seat_id for seat in tables.spaces.by_id[details.space_id].seats)
-    require(is_listed != details.retired, "details of no seat")
+    require(is_listed != details.retired, "details for an unknown seat")
     tables.put_seat_details(details)
 
 
@@ -145,16 +145,16 @@ def _load_seat_details(tables: Tables, details: SeatDetails) -> None:
 def _load_user(tables: Tables, user: User) -> None:
     require(
         user.id not in tables.accounts.users and user.login_key not in tables.accounts.users_by_login,
-        "a user twice",
+        "duplicate user",
     )
-    require(bool(user.login_key) == bool(user.password_hash), "a user who is half erased")
+    require(bool(user.login_key) == bool(user.password_hash), "partially erased user")
     tables.accounts.put_user(user)
 
 
 @_table("sessions", Session, lambda tables, view: sessions(tables.accounts, view.sessions_before))
 def _load_session(tables: Tables, session: Session) -> None:
-    require(session.id not in tables.accounts.sessions, "a session twice")
-    require(session.user_id in tables.accounts.users, "a session of nobody")
+    require(session.id not in tables.accounts.sessions, "duplicate session")
+    require(session.user_id in tables.accounts.users, "session for an unknown user")
     tables.accounts.add_session(session)
 
 
@@ -167,12 +167,14 @@ def _load_booking(tables: Tables, booking: Booking) -> None:
     start, end = booking.start_cell, booking.end_cell
     days = tables.occupancy.seat(booking.space_id, booking.seat_id)
     if days is None:
-        raise SnapshotError("snapshot: a booking of no seat")
-    require(booking.id not in tables.bookings.by_id, "a booking twice")
-    require(booking.user_id in tables.accounts.users or booking.user_id in NOBODY, "a booking of nobody")
-    require(0 <= start < end < 1 << 63, "a booking of no time")
+        raise SnapshotError("snapshot: booking for an unknown seat")
+    require(booking.id not in tables.bookings.by_id, "duplicate booking")
+    require(
+        booking.user_id in tables.accounts.users or booking.user_id in NOBODY, "booking for an unknown user"
+    )
+    require(0 <= start < end < 1 << 63, "booking with an invalid time")
     if booking.status in LIVE:
-        require(tables.occupancy.claim(days, start, end), "two bookings of one seat and time")
+        require(tables.occupancy.claim(days, start, end), "overlapping bookings of one seat")
     tables.bookings.add(booking)
 
 
@@ -188,7 +190,7 @@ def _load_outcome(tables: Tables, remembered: Remembered) -> None:
     the log. It spares a third of the memory of a restored state.
     """
     name = key_name(remembered.scope, remembered.key)
-    require(name not in tables.idempotency.outcomes, "an idempotency key twice")
+    require(name not in tables.idempotency.outcomes, "duplicate idempotency key")
     outcome = remembered.outcome
     booking = outcome.result
     if isinstance(booking, Booking) and (known := tables.bookings.by_id.get(booking.id)) == booking:
@@ -200,21 +202,23 @@ def _load_outcome(tables: Tables, remembered: Remembered) -> None:
 
 @_table("steps", BookingChange, lambda tables, _: paged(tables.bookings.steps.view()))
 def _load_step(tables: Tables, step: BookingChange) -> None:
-    require(step.booking_id in tables.bookings.by_id, "the history of no booking")
+    require(step.booking_id in tables.bookings.by_id, "history for an unknown booking")
     tables.bookings.add_step(step)
 
 
 @_table("archive", ArchiveMark, lambda tables, _: listed({tables.archive.mark} - {ArchiveMark()}))
 def _load_archive_mark(tables: Tables, mark: ArchiveMark) -> None:
-    require(0 <= mark.swept <= len(tables.bookings.by_id), "a sweep beyond the bookings")
+    require(0 <= mark.swept <= len(tables.bookings.by_id), "archive sweep position out of range")
     tables.archive.mark = mark
 
 
 @_table("series", Series, lambda tables, _: paged(tables.bookings.series_list.view()))
 def _load_series(tables: Tables, series: Series) -> None:
-    require(series.id not in tables.bookings.series, "a series twice")
+    require(series.id not in tables.bookings.series, "duplicate series")
     held = any if tables.archive.mark.rows else all
-    require(held(each in tables.bookings.by_id for each in series.booking_ids), "a series of no bookings")
+    require(
+        held(each in tables.bookings.by_id for each in series.booking_ids), "series with an unknown booking"
+    )
     tables.bookings.add_series(series)
 
 
@@ -224,100 +228,100 @@ for _name, (_row_type, _freeze, _load) in archive_tables.AFTER_SERIES.items():
 
 @_table("audit", AuditRecord, lambda tables, _: listed(tables.audit))
 def _load_audit_record(tables: Tables, record: AuditRecord) -> None:
-    require(record.number > tables.audit.count, "an audit out of order")
+    require(record.number > tables.audit.count, "audit log out of order")
     tables.audit.add(record)
 
 
 @_table("security_heads", ChainHead, lambda tables, _: listed(tables.security.heads.values()))
 def _load_chain_head(tables: Tables, head: ChainHead) -> None:
-    require(head.chain not in tables.security.heads, "a chain twice")
+    require(head.chain not in tables.security.heads, "duplicate security log chain")
     tables.security.heads[head.chain] = head
 
 
 @_table("security_log", SecurityRecord, lambda tables, _: listed(tables.security.records.values()))
 def _load_security_record(tables: Tables, record: SecurityRecord) -> None:
-    require(record.number > next(reversed(tables.security.records), 0), "a security log out of order")
+    require(record.number > next(reversed(tables.security.records), 0), "security log out of order")
     tables.security.add(record)
 
 
 @_table("standings", AccountStatus, lambda tables, _: listed(tables.accounts.standings.values()))
 def _load_standing(tables: Tables, standing: AccountStatus) -> None:
-    require(standing.user_id not in tables.accounts.standings, "a standing twice")
-    require(standing.user_id in tables.accounts.users, "a standing of nobody")
-    require(all(each in tables.accounts.groups for each in standing.groups), "a member of no group")
+    require(standing.user_id not in tables.accounts.standings, "duplicate account status")
+    require(standing.user_id in tables.accounts.users, "account status for an unknown user")
+    require(all(each in tables.accounts.groups for each in standing.groups), "user in an unknown group")
     tables.accounts.put_standing(standing)
 
 
 @_table("own_limits", OwnLimits, lambda tables, _: listed(tables.accounts.own_limits.values()))
 def _load_own_limits(tables: Tables, limits: OwnLimits) -> None:
-    require(limits.user_id not in tables.accounts.own_limits, "own limits twice")
-    require(limits.user_id in tables.accounts.users, "limits of nobody")
+    require(limits.user_id not in tables.accounts.own_limits, "duplicate user limits")
+    require(limits.user_id in tables.accounts.users, "limits for an unknown user")
     tables.accounts.put_own_limits(limits)
 
 
 @_table("choices", OwnChoices, lambda tables, _: listed(tables.accounts.choices.values()))
 def _load_choices(tables: Tables, choices: OwnChoices) -> None:
-    require(choices.user_id not in tables.accounts.choices, "choices of a user twice")
+    require(choices.user_id not in tables.accounts.choices, "duplicate user preferences")
     named = {choices.user_id, *choices.deputies, *choices.colleagues}
-    require(named <= tables.accounts.users.keys(), "choices of nobody")
+    require(named <= tables.accounts.users.keys(), "preferences for an unknown user")
     tables.accounts.put_choices(choices)
 
 
 @_table("failures", LoginFailures, lambda tables, _: listed(tables.accounts.login_failures.values()))
 def _load_failures(tables: Tables, failures: LoginFailures) -> None:
-    require(failures.key not in tables.accounts.login_failures, "a throttle key twice")
+    require(failures.key not in tables.accounts.login_failures, "duplicate throttle key")
     tables.accounts.put_login_failures(failures)
 
 
 @_table("waiters", WaitlistEntry, lambda tables, _: listed(tables.waitlist.by_id.values()))
 def _load_waiter(tables: Tables, waiter: WaitlistEntry) -> None:
-    require(waiter.id not in tables.waitlist.by_id, "somebody waits twice")
-    require(waiter.user_id in tables.accounts.users, "nobody waits")
+    require(waiter.id not in tables.waitlist.by_id, "duplicate waitlist entry")
+    require(waiter.user_id in tables.accounts.users, "waitlist entry for an unknown user")
     tables.waitlist.put(waiter)
 
 
 @_table("check_in_rules", CheckInRule, lambda tables, _: listed(tables.check_ins.rules.values()))
 def _load_check_in_rule(tables: Tables, rule: CheckInRule) -> None:
-    require(rule.space_id in tables.spaces.by_id, "a rule of no space")
-    require(rule.space_id not in tables.check_ins.rules, "a rule of a space twice")
+    require(rule.space_id in tables.spaces.by_id, "check-in rule for an unknown space")
+    require(rule.space_id not in tables.check_ins.rules, "duplicate check-in rule")
     tables.check_ins.put_rule(rule)
 
 
 @_table("expected", PendingCheckIn, lambda tables, _: listed(tables.check_ins.expected.values()))
 def _load_expected(tables: Tables, expected: PendingCheckIn) -> None:
     booking = tables.bookings.by_id.get(expected.booking_id)
-    require(booking is not None and booking.status in LIVE, "nobody can be expected")
-    require(expected.booking_id not in tables.check_ins.expected, "somebody is expected twice")
+    require(booking is not None and booking.status in LIVE, "pending check-in without a live booking")
+    require(expected.booking_id not in tables.check_ins.expected, "duplicate pending check-in")
     tables.check_ins.put_expected(expected)
 
 
 @_table("calendars", CalendarFeed, lambda tables, _: nested(tables.accounts.calendars))
 def _load_calendar(tables: Tables, feed: CalendarFeed) -> None:
-    require(feed.id not in tables.accounts.calendars.get(feed.user_id, {}), "a calendar feed twice")
-    require(feed.secret_hash not in tables.accounts.calendars_by_hash, "one address of two calendar feeds")
-    require(feed.user_id in tables.accounts.users, "a calendar feed of nobody")
+    require(feed.id not in tables.accounts.calendars.get(feed.user_id, {}), "duplicate calendar feed")
+    require(feed.secret_hash not in tables.accounts.calendars_by_hash, "duplicate calendar feed secret")
+    require(feed.user_id in tables.accounts.users, "calendar feed for an unknown user")
     tables.accounts.add_calendar(feed)
 
 
 @_table("never_booked", NeverBooked, lambda tables, _: one_by_one(tables.never_booked.by_space.values()))
 def _load_never_booked(tables: Tables, row: NeverBooked) -> None:
-    require(row.space_id in tables.spaces.by_id, "unbooked seats of no space")
-    require(row.space_id not in tables.never_booked.by_space, "unbooked seats of a space twice")
-    require(set(row.seat_ids) <= set(tables.occupancy.seat_ids(row.space_id)), "an unknown unbooked seat")
+    require(row.space_id in tables.spaces.by_id, "unbooked seats for an unknown space")
+    require(row.space_id not in tables.never_booked.by_space, "duplicate list of unbooked seats")
+    require(set(row.seat_ids) <= set(tables.occupancy.seat_ids(row.space_id)), "unknown unbooked seat")
     tables.never_booked.put(row)
 
 
 @_table("kiosks", Kiosk, lambda tables, _: nested(tables.spaces.kiosks))
 def _load_kiosk(tables: Tables, kiosk: Kiosk) -> None:
-    require(kiosk.id not in tables.spaces.kiosks.get(kiosk.space_id, {}), "a kiosk twice")
-    require(kiosk.secret_hash not in tables.spaces.kiosks_by_hash, "one address of two kiosks")
-    require(kiosk.space_id in tables.spaces.by_id, "a kiosk of no space")
+    require(kiosk.id not in tables.spaces.kiosks.get(kiosk.space_id, {}), "duplicate kiosk")
+    require(kiosk.secret_hash not in tables.spaces.kiosks_by_hash, "duplicate kiosk secret")
+    require(kiosk.space_id in tables.spaces.by_id, "kiosk for an unknown space")
     tables.spaces.add_kiosk(kiosk)
 
 
 @_table("picture_parts", PicturePart, lambda tables, _: one_by_one(tables.spaces.picture_parts.values()))
 def _load_picture_part(tables: Tables, part: PicturePart) -> None:
-    require(part.id not in tables.spaces.picture_parts, "a part of a picture twice")
+    require(part.id not in tables.spaces.picture_parts, "duplicate image part")
     tables.spaces.put_picture_part(part)
 
 
@@ -329,9 +333,11 @@ def _load_picture_part(tables: Tables, part: PicturePart) -> None:
     ),
 )
 def _load_picture(tables: Tables, picture: FloorPicture) -> None:
-    require(picture.floor not in tables.spaces.pictures.get(picture.space_id, {}), "two pictures of a floor")
-    require(picture.space_id in tables.spaces.by_id, "a picture of no space")
-    require(tables.spaces.picture_parts.keys() >= set(picture.parts), "a picture without its parts")
+    require(
+        picture.floor not in tables.spaces.pictures.get(picture.space_id, {}), "duplicate floor plan image"
+    )
+    require(picture.space_id in tables.spaces.by_id, "floor plan image for an unknown space")
+    require(tables.spaces.picture_parts.keys() >= set(picture.parts), "floor plan image with missing parts")
     tables.spaces.put_picture(picture)
 
 
@@ -350,7 +356,7 @@ def _load_event(tables: Tables, row: FeedRow) -> None:
         intern_fields(booking)
     if event is not None and booking is not None:
         _share_values(event)
-    require(tables.feed.load((index, position, event)), "a feed out of order")
+    require(tables.feed.load((index, position, event)), "event feed out of order")
 
 
 def _share_values(event: Any) -> None:
@@ -365,141 +371,153 @@ def _share_values(event: Any) -> None:
 
 @_table("sinks", Sink, lambda tables, _: listed(tables.outbox.sinks.values()))
 def _load_sink(tables: Tables, sink: Sink) -> None:
-    require(sink.id not in tables.outbox.sinks, "a sink twice")
-    require((sink.kind == "webhook") == (sink.webhook is not None), "a webhook that is none")
+    require(sink.id not in tables.outbox.sinks, "duplicate sink")
+    require(
+        (sink.kind == "webhook") == (sink.webhook is not None),
+        "webhook settings do not match the sink's kind",
+    )
     tables.outbox.put_sink(sink)
 
 
 @_table("held", PendingRetry, lambda tables, _: nested(tables.outbox.held))
 def _load_held(tables: Tables, held: PendingRetry) -> None:
-    require(held.sink_id in tables.outbox.sinks, "an event held back for no sink")
-    require(held.place not in tables.outbox.held[held.sink_id], "an event held back twice")
+    require(held.sink_id in tables.outbox.sinks, "held event for an unknown sink")
+    require(held.place not in tables.outbox.held[held.sink_id], "duplicate held event")
     tables.outbox.put_held(held)
 
 
 @_table("dead_letters", DeadLetter, lambda tables, _: nested(tables.outbox.dead_letters))
 def _load_dead_letter(tables: Tables, letter: DeadLetter) -> None:
-    require(letter.sink_id in tables.outbox.sinks, "a dead letter of no sink")
-    require(letter.place not in tables.outbox.dead_letters[letter.sink_id], "a dead letter twice")
+    require(letter.sink_id in tables.outbox.sinks, "dead letter for an unknown sink")
+    require(letter.place not in tables.outbox.dead_letters[letter.sink_id], "duplicate dead letter")
     tables.outbox.put_dead_letter(letter)
 
 
 @_table("notifications", Notifications, lambda tables, _: listed(tables.notifications.settings.values()))
 def _load_notifications(tables: Tables, settings: Notifications) -> None:
-    require(settings.user_id not in tables.notifications.settings, "settings of a user twice")
-    require(settings.user_id in tables.accounts.users, "settings of nobody")
+    require(settings.user_id not in tables.notifications.settings, "duplicate notification settings")
+    require(settings.user_id in tables.accounts.users, "notification settings for an unknown user")
     tables.notifications.put_settings(settings)
 
 
 @_table("reminders", Reminder, lambda tables, _: listed(tables.notifications.reminders.values()))
 def _load_reminder(tables: Tables, reminder: Reminder) -> None:
     booking = tables.bookings.by_id.get(reminder.booking_id)
-    require(booking is not None and booking.status == "confirmed", "nobody can be reminded")
-    require(reminder.booking_id not in tables.notifications.reminders, "somebody is reminded twice")
+    require(booking is not None and booking.status == "confirmed", "reminder without a confirmed booking")
+    require(reminder.booking_id not in tables.notifications.reminders, "duplicate reminder")
     tables.notifications.put_reminder(reminder)
 
 
 @_table("codes_asked", CodesAsked, lambda tables, _: listed(tables.notifications.codes_asked.values()))
 def _load_codes_asked(tables: Tables, asked: CodesAsked) -> None:
-    require(asked.key not in tables.notifications.codes_asked, "a count of codes twice")
+    require(asked.key not in tables.notifications.codes_asked, "duplicate code count")
     tables.notifications.put_codes_asked(asked)
 
 
 @_table("declined", Declined, lambda tables, _: listed(tables.notifications.declined.values()))
 def _load_declined(tables: Tables, declined: Declined) -> None:
-    require(declined.mailbox not in tables.notifications.declined, "a mailbox twice")
+    require(declined.mailbox not in tables.notifications.declined, "duplicate mailbox")
     tables.notifications.put_declined(declined)
 
 
 @_table("mail_texts", MailText, lambda tables, _: listed(tables.notifications.texts.values()))
 def _load_mail_text(tables: Tables, text: MailText) -> None:
-    require(text.key not in tables.notifications.texts, "words for mails twice")
-    require(not text.space_id or text.space_id in tables.spaces.by_id, "words for mails of no space")
-    require(bool(text.subject or text.opening), "no words for mails")
+    require(text.key not in tables.notifications.texts, "duplicate email template")
+    require(not text.space_id or text.space_id in tables.spaces.by_id, "email template for an unknown space")
+    require(bool(text.subject or text.opening), "empty email template")
     tables.notifications.put_text(text)
 
 
 @_table("bursts", Burst, lambda tables, _: listed(tables.notifications.bursts.values()))
 def _load_burst(tables: Tables, burst: Burst) -> None:
     known = tables.accounts.users if burst.kind == "bookings" else tables.spaces.by_id
-    require(burst.of_id in known, "a burst of nobody")
-    require(burst_name(burst.kind, burst.of_id) not in tables.notifications.bursts, "a burst twice")
+    require(burst.of_id in known, "notification burst for an unknown owner")
+    require(
+        burst_name(burst.kind, burst.of_id) not in tables.notifications.bursts, "duplicate notification burst"
+    )
     tables.notifications.put_burst(burst)
 
 
 @_table("postponed", Postponed, lambda tables, _: listed(tables.waitlist.postponed.values()))
 def _load_postponed(tables: Tables, postponed: Postponed) -> None:
     waiter = tables.waitlist.by_id.get(postponed.waiter_id)
-    require(waiter is not None and waiter.status == "waiting", "nobody can be asked again")
-    require(postponed.waiter_id not in tables.waitlist.postponed, "somebody is asked again twice")
+    require(waiter is not None and waiter.status == "waiting", "waitlist retry without a waiting entry")
+    require(postponed.waiter_id not in tables.waitlist.postponed, "duplicate waitlist retry")
     tables.waitlist.put_postponed(postponed)
 
 
 @_table("rechecks", Recheck, lambda tables, _: nested(tables.waitlist.rechecks))
 def _load_recheck(tables: Tables, recheck: Recheck) -> None:
-    require(recheck.space_id in tables.spaces.by_id, "a recheck of no space")
-    require(recheck.day not in tables.waitlist.rechecks.get(recheck.space_id, ()), "a recheck twice")
+    require(recheck.space_id in tables.spaces.by_id, "recheck for an unknown space")
+    require(recheck.day not in tables.waitlist.rechecks.get(recheck.space_id, ()), "duplicate recheck")
     tables.waitlist.put_recheck(recheck)
 
 
 @_table("refits", PendingRefit, lambda tables, _: one_by_one(tables.waitlist.refits.values()))
 def _load_refit(tables: Tables, refit: PendingRefit) -> None:
-    require(refit.space_id in tables.waitlist.rechecks, "a refit without a recheck")
-    require(refit.space_id not in tables.waitlist.refits, "a refit twice")
+    require(refit.space_id in tables.waitlist.rechecks, "refit without a recheck")
+    require(refit.space_id not in tables.waitlist.refits, "duplicate refit")
     tables.waitlist.put_refit(refit)
 
 
 @_table("booking_details", BookingDetails, lambda tables, _: listed(tables.bookings.details.values()))
 def _load_booking_details(tables: Tables, details: BookingDetails) -> None:
-    require(details.booking_id in tables.bookings.by_id, "a note on no booking")
-    require(details.booking_id not in tables.bookings.details, "notes on a booking twice")
+    require(details.booking_id in tables.bookings.by_id, "note for an unknown booking")
+    require(details.booking_id not in tables.bookings.details, "duplicate booking notes")
     tables.bookings.put_details(details)
 
 
 @_table("meetings", Meeting, lambda tables, _: listed(tables.meetings.by_booking.values()))
 def _load_meeting(tables: Tables, meeting: Meeting) -> None:
     members = [each.user_id for each in meeting.attendees if each.user_id]
-    require(meeting.booking_id in tables.bookings.by_id, "attendees of no booking")
-    require(meeting.booking_id not in tables.meetings.by_booking, "a meeting twice")
-    require(len(set(members)) == len(members), "an attendee twice")
-    require(all(each in tables.accounts.users for each in members), "an attendee who is nobody")
+    require(meeting.booking_id in tables.bookings.by_id, "attendees for an unknown booking")
+    require(meeting.booking_id not in tables.meetings.by_booking, "duplicate meeting")
+    require(len(set(members)) == len(members), "duplicate attendee")
+    require(all(each in tables.accounts.users for each in members), "attendee who is an unknown user")
     tables.meetings.put(meeting, tables.bookings.by_id[meeting.booking_id].user_id)
 
 
 @_table("guests_forgotten", int, lambda tables, _: listed(tables.accounts.guests_forgotten))
 def _load_guests_forgotten(tables: Tables, at_ms: int) -> None:
-    require(not tables.accounts.guests_forgotten, "two last times")
+    require(not tables.accounts.guests_forgotten, "duplicate guest erasure time")
     tables.accounts.note_forgotten_guests(at_ms)
 
 
 @_table("backup_schedule", BackupSchedule, lambda tables, _: listed(tables.backup_schedule))
 def _load_backup_schedule(tables: Tables, schedule: BackupSchedule) -> None:
-    require(not tables.backup_schedule, "two schedules of backups")
+    require(not tables.backup_schedule, "duplicate backup schedule")
     tables.backup_schedule = [schedule]
 
 
 @_table("cluster_flags", str, lambda tables, _: listed(tables.cluster_flags))
 def _load_cluster_flag(tables: Tables, flag: str) -> None:
-    require(flag in FLAGS and flag not in tables.cluster_flags, "an unknown flag, or one twice")
+    require(flag in FLAGS and flag not in tables.cluster_flags, "unknown or duplicate flag")
     tables.set_flag(flag, on=True)
 
 
 @_table("suspended_steps", str, lambda tables, _: listed(tables.timers.suspended))
 def _load_suspended(tables: Tables, subject: str) -> None:
-    require(subject not in tables.timers.suspended, "suspended twice")
+    require(subject not in tables.timers.suspended, "duplicate suspension")
     tables.timers.suspend(subject)
 
 
 @_table("requests", OpenRequest, lambda tables, _: listed(tables.requests.open.values()))
 def _load_request(tables: Tables, request: OpenRequest) -> None:
     booking = tables.bookings.by_id.get(request.booking_id)
-    require(booking is not None and booking.status == "requested", "nobody has asked for anything")
-    require(request.booking_id not in tables.requests.open, "somebody has asked twice")
+    require(
+        booking is not None and booking.status == "requested", "approval request without a requested booking"
+    )
+    require(request.booking_id not in tables.requests.open, "duplicate approval request")
     tables.requests.put(request)
     if booking is not None and request.approved is not None:
         place = request.approved
-        require(0 < place.end_cell - place.start_cell <= MAX_BOOKING_CELLS, "an approved place of no time")
-        require(occupy(tables, held_besides(booking, place)), "an approved place that is not free")
+        require(
+            0 < place.end_cell - place.start_cell <= MAX_BOOKING_CELLS,
+            "pending change with an invalid original time",
+        )
+        require(
+            occupy(tables, held_besides(booking, place)), "pending change whose original seat is not free"
+        )
         tables.requests.note_approved(booking.user_id, booking.id, place)
 
 
@@ -509,7 +527,7 @@ def _load_request(tables: Tables, request: OpenRequest) -> None:
     lambda tables, _: one_by_one(tables.pending_changes.by_revision.values()),
 )
 def _load_pending_change(tables: Tables, change: PendingChange) -> None:
-    require(change.revision not in tables.pending_changes.by_revision, "a pending change twice")
+    require(change.revision not in tables.pending_changes.by_revision, "duplicate pending change")
     tables.pending_changes.put(change)
 
 
@@ -524,166 +542,172 @@ def _load_zone_data(tables: Tables, data: ZoneData) -> None:
 
 @_table("assignment_zones", AssignmentZone, lambda tables, _: one_by_one(tables.assignments.zones.values()))
 def _load_assignment_zone(tables: Tables, zone: AssignmentZone) -> None:
-    require(zone.space_id in tables.spaces.by_id, "the time zone of no space")
-    require(zone.space_id not in tables.assignments.zones, "two time zones of a space")
+    require(zone.space_id in tables.spaces.by_id, "time zone for an unknown space")
+    require(zone.space_id not in tables.assignments.zones, "duplicate time zone of a space")
     tables.assignments.put_zone(zone)
 
 
 @_table("assignments", Assignment, lambda tables, _: listed(tables.assignments.by_id.values()))
 def _load_assignment(tables: Tables, row: Assignment) -> None:
-    require(row.id not in tables.assignments.by_id, "an assignment twice")
-    require(row.space_id in tables.assignments.zones, "an assignment without a time zone")
-    require(tables.occupancy.seat(row.space_id, row.seat_id) is not None, "an assignment of no seat")
-    require(row.user_id in tables.accounts.users or row.user_id in NOBODY, "an assignment to nobody")
+    require(row.id not in tables.assignments.by_id, "duplicate assignment")
+    require(row.space_id in tables.assignments.zones, "assignment without a time zone")
+    require(tables.occupancy.seat(row.space_id, row.seat_id) is not None, "assignment for an unknown seat")
+    require(row.user_id in tables.accounts.users or row.user_id in NOBODY, "assignment for an unknown user")
     tables.assignments.put(row)
 
 
 @_table("registration", RegistrationRule, lambda tables, _: listed(tables.registration.rules))
 def _load_registration(tables: Tables, rule: RegistrationRule) -> None:
-    require(not tables.registration.rules, "two rules of registration")
+    require(not tables.registration.rules, "duplicate registration rule")
     tables.registration.rules = [rule]
 
 
 @_table("lapse_sweep", LapseSweep, lambda tables, _: listed(tables.registration.sweeps))
 def _load_lapse_sweep(tables: Tables, sweep: LapseSweep) -> None:
-    require(tables.registration.rule.lapse_days > 0, "a sweep although no account lapses")
+    require(tables.registration.rule.lapse_days > 0, "sweep of unused accounts although they never expire")
     tables.registration.put_sweep(sweep)
 
 
 @_table("unused_accounts", UnusedAccount, lambda tables, _: listed(tables.registration.unused.values()))
 def _load_unused_account(tables: Tables, unused: UnusedAccount) -> None:
-    require(unused.user_id in tables.accounts.users, "an unused account of nobody")
+    require(unused.user_id in tables.accounts.users, "unused-account record for an unknown user")
     tables.registration.unused[unused.user_id] = unused
 
 
 @_table("invitations", Invitation, lambda tables, _: listed(tables.registration.invitations.values()))
 def _load_invitation(tables: Tables, invitation: Invitation) -> None:
     known = tables.registration
-    require(invitation.id not in known.invitations, "an invitation twice")
-    require(invitation.secret_hash not in known.by_hash, "one secret of two invitations")
+    require(invitation.id not in known.invitations, "duplicate invitation")
+    require(invitation.secret_hash not in known.by_hash, "duplicate invitation secret")
     maker = invitation.by_user_id
-    require(not maker or maker in tables.accounts.users, "an invitation by nobody")
+    require(not maker or maker in tables.accounts.users, "invitation from an unknown user")
     known.put(invitation)
 
 
 @_table("tokens", AccessToken, lambda tables, _: listed(tables.accounts.tokens.values()))
 def _load_token(tables: Tables, token: AccessToken) -> None:
     accounts = tables.accounts
-    require(token.id not in accounts.tokens, "an access token twice")
-    require(token.secret_hash not in accounts.tokens_by_hash, "one secret of two access tokens")
-    require(token.user_id in accounts.users, "an access token of nobody")
+    require(token.id not in accounts.tokens, "duplicate access token")
+    require(token.secret_hash not in accounts.tokens_by_hash, "duplicate access token secret")
+    require(token.user_id in accounts.users, "access token for an unknown user")
     accounts.put_token(token)
 
 
 @_table("service_accounts", ServiceAccount, lambda tables, _: listed(tables.accounts.services.values()))
 def _load_service_account(tables: Tables, service: ServiceAccount) -> None:
-    require(service.user_id not in tables.accounts.services, "a service account twice")
-    require(service.user_id in tables.accounts.users, "a service account of nobody")
+    require(service.user_id not in tables.accounts.services, "duplicate service account")
+    require(service.user_id in tables.accounts.users, "service account for an unknown user")
     tables.accounts.services[service.user_id] = service
 
 
 @_table("data_keys", DataKey, lambda tables, _: listed(tables.data_keys.values()))
 def _load_data_key(tables: Tables, key: DataKey) -> None:
-    require(key.id not in tables.data_keys, "a data key twice")
+    require(key.id not in tables.data_keys, "duplicate data key")
     tables.data_keys[key.id] = key
 
 
 @_table("signing_keys", SigningKey, lambda tables, _: listed(tables.signing_keys))
 def _load_signing_key(tables: Tables, key: SigningKey) -> None:
-    require(all(each.id != key.id for each in tables.signing_keys), "a signing key twice")
+    require(all(each.id != key.id for each in tables.signing_keys), "duplicate signing key")
     tables.signing_keys.append(key)
 
 
 @_table("factors", UserFactors, lambda tables, _: listed(tables.accounts.factors.values()))
 def _load_factors(tables: Tables, own: UserFactors) -> None:
-    require(own.user_id not in tables.accounts.factors, "factors of a user twice")
-    require(own.user_id in tables.accounts.users, "factors of nobody")
+    require(own.user_id not in tables.accounts.factors, "duplicate factors of a user")
+    require(own.user_id in tables.accounts.users, "factors for an unknown user")
     tables.accounts.put_factors(own)
 
 
 @_table("factor_policy", str, lambda tables, _: listed(tables.accounts.factor_policy))
 def _load_factor_policy(tables: Tables, required_of: str) -> None:
-    require(not tables.accounts.factor_policy, "two policies for factors")
+    require(not tables.accounts.factor_policy, "duplicate factor policy")
     tables.accounts.factor_policy = [required_of]
 
 
 @_table("sso_settings", SsoSettings, lambda tables, _: listed(tables.sso.settings))
 def _load_sso_settings(tables: Tables, settings: SsoSettings) -> None:
-    require(not tables.sso.settings, "two settings of single sign-on")
-    require(set(settings.break_glass) <= tables.accounts.users.keys(), "nobody keeps a password")
+    require(not tables.sso.settings, "duplicate single sign-on settings")
+    require(
+        set(settings.break_glass) <= tables.accounts.users.keys(), "break-glass entry for an unknown user"
+    )
     tables.sso.settings = [settings]
 
 
 @_table("providers", Provider, lambda tables, _: one_by_one(tables.sso.providers.values()))
 def _load_provider(tables: Tables, provider: Provider) -> None:
-    require(provider.id not in tables.sso.providers, "a provider twice")
+    require(provider.id not in tables.sso.providers, "duplicate provider")
     tables.sso.put_provider(provider)
 
 
 @_table("identities", LinkedIdentity, lambda tables, _: listed(tables.sso.identities.values()))
 def _load_identity(tables: Tables, identity: LinkedIdentity) -> None:
-    require((identity.provider_id, identity.subject) not in tables.sso.identities, "an identity twice")
-    require(identity.user_id in tables.accounts.users, "an identity of nobody")
+    require((identity.provider_id, identity.subject) not in tables.sso.identities, "duplicate identity")
+    require(identity.user_id in tables.accounts.users, "identity for an unknown user")
     tables.sso.put_identity(identity)
 
 
 @_table("applicants", Applicant, lambda tables, _: listed(tables.sso.applicants.values()))
 def _load_applicant(tables: Tables, applicant: Applicant) -> None:
-    require(applicant.claims.provider_id in tables.sso.providers, "an applicant from no provider")
+    require(applicant.claims.provider_id in tables.sso.providers, "applicant from an unknown provider")
     tables.sso.add_applicant(applicant)
 
 
 @_table("provider_sessions", ProviderSession, lambda tables, _: listed(tables.sso.sessions.values()))
 def _load_provider_session(tables: Tables, origin: ProviderSession) -> None:
-    require(origin.session_id in tables.accounts.sessions, "the provider of no session")
-    require(origin.session_id not in tables.sso.sessions, "two providers of a session")
+    require(origin.session_id in tables.accounts.sessions, "provider record for an unknown session")
+    require(origin.session_id not in tables.sso.sessions, "duplicate provider session")
     tables.sso.add_session(origin)
 
 
 @_table("used_flows", UsedFlow, lambda tables, _: listed(tables.sso.used.values()))
 def _load_used_flow(tables: Tables, flow: UsedFlow) -> None:
-    require(flow.id not in tables.sso.used, "a flow twice")
+    require(flow.id not in tables.sso.used, "duplicate sign-on flow")
     tables.sso.use(flow)
 
 
 @_table("resets", PendingReset, lambda tables, _: listed(tables.accounts.resets.values()))
 def _load_reset(tables: Tables, pending: PendingReset) -> None:
-    require(pending.user_id not in tables.accounts.resets, "two links for one password")
-    require(pending.user_id in tables.accounts.users, "a link for nobody's password")
+    require(pending.user_id not in tables.accounts.resets, "duplicate reset link")
+    require(pending.user_id in tables.accounts.users, "reset link for an unknown user")
     tables.accounts.put_reset(pending)
 
 
 @_table("pass_accounts", PassAccount, lambda tables, _: listed(tables.passes.accounts.values()))
 def _load_pass_account(tables: Tables, account: PassAccount) -> None:
     key, amounts = account.key, [lot.amount for lot in account.lots]
-    require(key not in tables.passes.accounts, "passes of a holder twice")
+    require(key not in tables.passes.accounts, "duplicate pass account")
     require(
-        key.user_id in tables.accounts.users or key.group_id in tables.accounts.groups, "passes of nobody"
+        key.user_id in tables.accounts.users or key.group_id in tables.accounts.groups,
+        "pass account for an unknown holder",
     )
-    require(sum(amounts) == account.balance and min(amounts, default=1) > 0, "passes that do not add up")
+    require(
+        sum(amounts) == account.balance and min(amounts, default=1) > 0,
+        "pass lots do not add up to the balance",
+    )
     tables.passes.put_account(account)
 
 
 @_table("pass_payments", Payment, lambda tables, _: listed(tables.passes.payments.values()))
 def _load_payment(tables: Tables, payment: Payment) -> None:
-    require(payment.booking_id in tables.bookings.by_id, "a payment for no booking")
-    require(payment.booking_id not in tables.passes.payments, "a booking paid twice")
+    require(payment.booking_id in tables.bookings.by_id, "payment for an unknown booking")
+    require(payment.booking_id not in tables.passes.payments, "duplicate payment")
     tables.passes.put_payment(payment)
 
 
 @_table("pass_ledger", LedgerLine, lambda tables, _: listed(tables.passes.ledger.values()))
 def _load_ledger_line(tables: Tables, line: LedgerLine) -> None:
-    require(line.number > tables.passes.count, "a ledger out of order")
+    require(line.number > tables.passes.count, "ledger out of order")
     tables.passes.add_line(line)
 
 
 @_table("pass_ledger_count", int, lambda tables, _: listed(filter(None, [tables.passes.count])))
 def _load_ledger_count(tables: Tables, count: int) -> None:
-    require(count >= tables.passes.count, "more lines in the ledger than were written")
+    require(count >= tables.passes.count, "ledger has more lines than its counter")
     tables.passes.count = count
 
 
 @_table("pass_ledger_swept", int, lambda tables, _: listed(filter(None, [tables.passes.swept])))
 def _load_ledger_swept(tables: Tables, number: int) -> None:
-    require(0 < number <= tables.passes.count, "a sweep beyond the ledger")
+    require(0 < number <= tables.passes.count, "ledger sweep position out of range")
     tables.passes.swept = number

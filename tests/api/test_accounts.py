@@ -501,7 +501,9 @@ async def test_the_old_password_is_no_new_one(node: Node) -> None:
     token = (await node.tokens("alice", once))["access_token"]
     body = {"old_password": once, "new_password": once}
     problem = await expect_problem(await node.post("/api/v1/me/password", body, token), 422, "weak-password")
-    assert problem["errors"] == [{"pointer": "/new_password", "detail": "must be another one than before"}]
+    assert problem["errors"] == [
+        {"pointer": "/new_password", "detail": "must differ from the current password"}
+    ]
 
 
 async def test_a_device_is_a_stranger_after_logging_out_everywhere(node: Node) -> None:

@@ -112,7 +112,7 @@ async def test_a_transfer_that_was_cut_leaves_no_file(node: Node, tmp_path: Path
     path = tmp_path / "b"
     for broken in (whole[:-1], whole[: len(whole) // 2], b"", whole + b"x", b"x" + whole[1:]):
         path.write_bytes(b"older")
-        with pytest.raises(NoNodeAnswers, match="cut short"):
+        with pytest.raises(NoNodeAnswers, match="interrupted"):
             await fetch(_client(Cut(broken)), path)
         assert os.listdir(tmp_path) == ["b"]
         assert path.read_bytes() == b"older"

@@ -389,7 +389,7 @@ async def test_a_zone_that_this_node_does_not_know(node: Node) -> None:
     spaces["hq"] = msgspec.structs.replace(spaces["hq"], timezone="Mars/Olympus", revision="50.0")
     for path in ("/api/v1/spaces/hq/availability?date=2026-12-01", "/history", f"{BOOKINGS}/{made['id']}"):
         problem = await expect_problem(await node.get(path, token), 503, "unavailable")
-        assert "does not know Mars/Olympus" in problem["detail"]
+        assert "does not include Mars/Olympus" in problem["detail"]
     await expect_problem(await node.post(BOOKINGS, wish, token), 503, "unavailable")
     await expect_problem(
         await node.post("/cancel", {"booking_id": made["id"]}, token), 503, "outcome-unknown"

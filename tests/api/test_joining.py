@@ -84,7 +84,7 @@ async def test_mail_and_broker_are_those_of_the_file_of_the_others(join: Join, r
     config = await config_of(replace(join, file=replace(CONFIG, outbox=outbox)))
     assert (config.outbox, config.bootstrap, list(config.nodes)) == (outbox, None, ["n1", "n2", "n3", "n4"])
     code, text = await refused(replace(join, file=replace(CONFIG, cluster="other")))
-    assert (code, "of the cluster 'other'" in text) == (EXIT_USAGE, True)
+    assert (code, "for the cluster 'other'" in text) == (EXIT_USAGE, True)
 
 
 async def test_the_newest_of_several_answers_counts(join: Join, replica: FakeReplica, server: str) -> None:
@@ -116,7 +116,7 @@ async def test_a_seat_that_another_disk_has(join: Join, replica: FakeReplica) ->
     add(replica, incarnation=INCARNATION)
     code, text = await refused(join)
     assert code == EXIT_FAILED
-    assert text.startswith("the cluster knows n4 by another disk (entry 2)")
+    assert text.startswith("the cluster has a different disk registered for n4 (entry 2)")
     assert "deskraft cluster replace n4" in text
 
 
@@ -124,11 +124,11 @@ async def test_nobody_answers(join: Join, replica: FakeReplica) -> None:
     """No connection, something that is no node, a cluster that is not founded: each with its reason."""
     dead = free_url()
     code, text = await refused(replace(join, servers=(dead,)))
-    assert (code, text.startswith(f"nobody to join: {dead}: no connection")) == (EXIT_FAILED, True)
+    assert (code, text.startswith(f"no node to join: {dead}: no connection")) == (EXIT_FAILED, True)
     old = replica.configuration
     replica.configuration = Configuration("", old.members)
     code, text = await refused(join)
-    assert (code, "has not been founded yet" in text) == (EXIT_FAILED, True)
+    assert (code, "has not been bootstrapped yet" in text) == (EXIT_FAILED, True)
 
 
 async def test_over_data_nobody_is_asked(join: Join) -> None:
@@ -154,7 +154,7 @@ async def test_over_data_nobody_is_asked(join: Join) -> None:
     [
         (b"{", "identity.json is damaged"),
         (b"\xff", "identity.json is damaged"),
-        (b'{"format":1,"cluster":"demo","node_id":"n4","voters":[]}', "made before members could join"),
+        (b'{"format":1,"cluster":"demo","node_id":"n4","voters":[]}', "created before joining was supported"),
     ],
 )
 async def test_data_that_cannot_be_used(join: Join, content: bytes, said: str) -> None:

@@ -238,7 +238,7 @@ async def test_a_reload_that_would_lose_data_keys_is_refused(node: Node, tmp_pat
     file.write_text(NEW_LINE)
     with pytest.raises(Refusal) as refused:
         await take_up(services)
-    assert "keep the old line" in refused.value.detail
+    assert "keep both the old and the new line" in refused.value.detail
     for text in (f"{SECRET_LINE}\n{NEW_LINE}", NEW_LINE):
         file.write_text(text)
         assert (await take_up(services)).changed == ["secret"]

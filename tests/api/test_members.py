@@ -111,7 +111,7 @@ async def test_a_repeated_replace_does_not_hit_the_new_disk(node: Node) -> None:
         ({"api": "::1:8004"}, "/api", "needs brackets"),
         ({"api": "127.0.0.1:7004"}, "/api", "duplicate address 127.0.0.1:7004"),
         ({"raft": 7004}, "/raft", "Expected `str`"),
-        ({"voter": True}, "/voter", "is not known here"),
+        ({"voter": True}, "/voter", "is not a known field"),
         ({"api": "h" * 400 + ":1"}, "/api", "length <= 300"),
     ],
 )

@@ -162,7 +162,7 @@ async def test_other_slots_since_leave_a_booking_its_time(node: Node) -> None:
     assert (moved["starts_at"], moved["ends_at"]) == (other["starts_at"], other["ends_at"])
     slot = "2026-12-01T11:45:00+03:00"
     problem = await expect_problem(await node.post(path, {"starts_at": slot}, token), 422, "off-grid")
-    assert "lasts 60 minutes, and the slots of the space last 45" in problem["detail"]
+    assert "lasts 60 minutes, but the space now has slots of 45" in problem["detail"]
     assert problem["errors"] == [{"pointer": "/slots", "detail": "is missing"}]
     moved = await (await node.post(path, {"starts_at": slot, "slots": 1}, token)).json()
     assert (moved["starts_at"], moved["ends_at"]) == (slot, "2026-12-01T12:30:00+03:00")

@@ -44,7 +44,7 @@ async def test_a_meeting_from_the_search_to_a_decline(run):
     shown = await run("room", "invite", made["id"], "--remove", "vera@example.org", "--guest", "Ada")
     assert all(each in shown for each in ("declined", "[red]Oleg", "Ada")) and "Vera" not in shown
     assert "taken" in await run("room", "book", *WHEN, "--room", "big loft", status=1)
-    assert "nobody with the login" in await run("room", "book", *WHEN, "--with", "carol", status=1)
+    assert "no user with the login" in await run("room", "book", *WHEN, "--with", "carol", status=1)
     assert "there is no room" in await run("room", "book", *WHEN, "--room", "A2", status=2)
 
 

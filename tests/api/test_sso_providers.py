@@ -171,7 +171,9 @@ async def test_the_test_log_in_gives_the_reason_of_a_failure(node, idp):
     await idp.configure(client_secret="wrong")
     assert "status 400 invalid_grant" in (await report_of(node))["error"]
     idp.refusal = {"error": "invalid_scope", "error_description": "No scope\ngroups."}
-    assert (await report_of(node))["error"] == "the provider has refused: invalid_scope No scope groups."
+    assert (await report_of(node))[
+        "error"
+    ] == "the provider returned an error: invalid_scope No scope groups."
     idp.trouble = "down"
     node.replica.advance(601)  # the discovery document is no longer cached
     assert "status 503" in (await report_of(node))["error"]

@@ -92,7 +92,7 @@ async def test_apply_is_spared_while_it_makes_progress(ends, monkeypatch, progre
     Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
     world.book()
     position = f"{world.state.index}.0"
-    assert f"while it applies entry {position} (the command BookSeat of user ann)" in ends[0]
+    assert f"while applying entry {position} (the command BookSeat of user ann)" in ends[0]
     assert f"--skip {position}" in ends[0] and "disk" not in ends[0]
     assert (len(polls) * watchdog.POLL_SECONDS > 2 * watchdog.LOOP_SECONDS) == progresses
 

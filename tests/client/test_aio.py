@@ -163,7 +163,7 @@ async def test_a_stranger_gets_no_token(nodes: list[FakeNode]) -> None:
                 await asyncio.sleep(0.01)
         with pytest.raises(NoNodeAnswers) as caught:
             await client.me()
-    assert "n9, another member" in caught.value.reasons[nodes[2].url]
+    assert "n9, not the expected member" in caught.value.reasons[nodes[2].url]
     for stranger in nodes[1:]:
         assert {(seen.method, seen.path) for seen in stranger.seen} == {("GET", "/api/v1/cluster")}
         assert not any("authorization" in seen.headers for seen in stranger.seen)
@@ -362,7 +362,7 @@ async def test_an_answer_of_something_else(nodes: list[FakeNode]) -> None:
     nodes[0].on("GET /api/v1/spaces/hq", lambda: web.Response(text="It works!"))
     nodes[0].on("GET /api/v1/me", lambda: web.Response(status=302, headers={"Location": "http://else.where"}))
     async with _client(nodes[0].url, session=_session()) as client:
-        with pytest.raises(BadAnswer, match="not an answer of a Deskraft node"):
+        with pytest.raises(BadAnswer, match="not a response from a Deskraft node"):
             await client.space("hq")
         with pytest.raises(BadAnswer, match="status 302"):
             await client.me()

@@ -52,7 +52,7 @@ def test_a_backup_is_checked_and_never_replaces_by_mistake(
     assert deskraft("cluster", "backup", str(path), "--force").exit_code == 0
     node.on("GET /api/v1/cluster/backup", lambda: web.Response(body=data[:-1]))
     result = deskraft("cluster", "backup", str(tmp_path / "cut"))
-    assert result.exit_code == 3 and "cut short" in result.stderr
+    assert result.exit_code == 3 and "interrupted" in result.stderr
     assert not (tmp_path / "cut").exists() and not (tmp_path / "cut.part").exists()
     node.on("GET /api/v1/cluster/backup", problem(403, "forbidden"))
     assert deskraft("cluster", "backup", str(tmp_path / "no")).exit_code == 1
@@ -160,7 +160,7 @@ def test_what_is_missing_for_a_proof_is_said(shell: Shell, tmp_path: Path) -> No
     path.write_bytes(sealed(b"DKRBACK1" + bytes(4)))
     result = shell("cluster", "verify", str(path))
     assert result.exit_code == 1 and "undamaged" in result.stdout
-    assert "who made it" in result.stderr and "--identity KEYFILE" in result.stderr
+    assert "its origin and contents" in result.stderr and "--identity KEYFILE" in result.stderr
     result = shell("cluster", "restore", str(path))
     assert result.exit_code == 2 and "--identity KEYFILE" in result.stderr
     key.write_text("my notes\n")

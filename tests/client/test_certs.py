@@ -35,7 +35,7 @@ def test_what_is_made_is_taken_by_nodes(tmp_path: Path, monkeypatch: pytest.Monk
         assert [each.setting for each in loaded.there()] == ["tls", "peer_tls"]
         assert not any(each.required for each in loaded.there())
     again = certs("init")
-    assert again.exit_code == 2 and "there is an authority in certs already" in again.stderr
+    assert again.exit_code == 2 and "a certificate authority already exists in certs" in again.stderr
 
 
 def test_more_and_newer_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -71,7 +71,7 @@ def test_a_node_can_be_checked_before_it_starts(tmp_path: Path, monkeypatch: pyt
     words = ["node", "--id", "n1", "--check"]
     password = {"DESKRAFT_ADMIN_PASSWORD": "a long pass phrase"}
     checked = CliRunner().invoke(main, words, env=password)
-    assert checked.exit_code == 0 and "are right for n1" in checked.stdout
+    assert checked.exit_code == 0 and "are valid for n1" in checked.stdout
     assert certs("issue", "n1", "--host", "10.9.9.9").exit_code == 0
     assert CliRunner().invoke(main, words, env=password).exit_code == 2
     assert sorted(tmp_path.rglob("*")) == before

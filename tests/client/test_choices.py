@@ -91,7 +91,7 @@ def test_deputies(shell: Shell, node: FakeNode) -> None:
 def test_colleagues(shell: Shell, node: FakeNode) -> None:
     shell("login", "ada")
     node.on("GET /api/v1/me/colleagues", ok({"colleagues": [BOB], "followers": [BOB | {"login": "eve"}]}))
-    assert shell("colleagues").stdout == "You are told when they book: bob\nTold when you book: eve\n"
+    assert shell("colleagues").stdout == "You are notified when they book: bob\nNotified when you book: eve\n"
     node.on("PUT /api/v1/me/colleagues", no_content)
     assert shell("colleagues", "--add", "carl").exit_code == 0
     assert node.asked("PUT /api/v1/me/colleagues")[0].body == {"logins": ["bob", "carl"]}
@@ -169,4 +169,4 @@ def test_who_is_in_and_who_sees_it(shell: Shell, node: FakeNode) -> None:
     day = {"space_id": "hq", "date": "2026-12-01", "timezone": "Europe/Moscow"}
     node.on("GET /api/v1/spaces/hq/people", ok(day | {"items": [bob]}), ok(day | {"items": []}))
     assert "bob" in shell("who", "hq", "2026-12-01").stdout
-    assert shell("who", "hq", "2026-12-01").stdout == "Nobody that you can see.\n"
+    assert shell("who", "hq", "2026-12-01").stdout == "No colleagues are visible to you.\n"

@@ -95,7 +95,7 @@ def test_log_in_book_history_log_out(shell: Shell, node: FakeNode) -> None:
     result = shell("cancel", "b1")
     assert (result.exit_code, result.stdout) == (0, "Cancelled A1 in hq: b1\n")
     assert shell("logout").stdout == "Logged out.\n"
-    assert shell("logout").stdout == "Nobody was logged in.\n"
+    assert shell("logout").stdout == "You were not logged in.\n"
     result = shell("book", "A1", "2026-12-01", "10:00")
     assert result.exit_code == 1
     assert "log in with: deskraft login LOGIN" in result.stderr

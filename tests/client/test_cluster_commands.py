@@ -150,7 +150,9 @@ def test_moving(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"DELETE {MEMBERS}/n2", DONE)
     node.on(f"POST {MEMBERS}", DONE)
     result = deskraft("cluster", "move", "n2", "--raft", "h2:7001", "--api", "h2:8001")
-    assert result.exit_code == 0 and "n2 is known at h2:7001 (peers) and h2:8001 (API)" in result.stdout
+    assert (
+        result.exit_code == 0 and "n2 is now registered at h2:7001 (peers) and h2:8001 (API)" in result.stdout
+    )
     assert node.asked(f"POST {MEMBERS}")[0].body == {"id": "n2", "raft": "h2:7001", "api": "h2:8001"}
     result = deskraft("cluster", "move", "n2", "--raft", "127.0.0.1:7002", "--api", gone)
     assert (result.exit_code, result.stdout) == (0, "n2 has these addresses already.\n")
@@ -210,12 +212,12 @@ def test_every_member_reads_its_configuration_again(deskraft: Shell, node: FakeN
     done = {"node_id": "n1", "changed": ["secret", "smtp"], "restart": ["nodes.n2.raft"]}
     node.on(call, ok(done))
     result = deskraft("cluster", "reload")
-    assert result.stdout == "n1: took up secret, smtp; restart it for nodes.n2.raft\n"
+    assert result.stdout == "n1: applied secret, smtp; restart it for nodes.n2.raft\n"
     assert (result.exit_code, "n2: " in result.stderr) == (3, True)
     result = deskraft("cluster", "reload", "--node", "n1", "--json")
     assert (result.exit_code, json.loads(result.stdout)["reloaded"]) == (0, [done])
     node.on(call, ok({"node_id": "n1", "changed": [], "restart": []}))
-    assert deskraft("cluster", "reload", "--node", "n1").stdout == "n1: nothing new\n"
+    assert deskraft("cluster", "reload", "--node", "n1").stdout == "n1: no changes\n"
     node.on(call, problem(409, "change-refused", detail="Nothing was changed. cluster.yml: smtp: …"))
     result = deskraft("cluster", "reload", "--node", "n1")
     assert (result.exit_code, "n1: Nothing was changed. cluster.yml: smtp" in result.stderr) == (1, True)
@@ -279,8 +281,8 @@ WHERE = ("--raft", "127.0.0.1:7004", "--api", "127.0.0.1:8004")
     ("arguments", "said"),
     [
         (JOIN, "--join needs --raft, --api, --secret-file, --data-dir as well"),
-        (("node", "--id", "n4", "--raft", "h:1"), "--raft belongs to --join"),
-        (("node", "--id", "n4", "--learner"), "--learner belongs to --join"),
+        (("node", "--id", "n4", "--raft", "h:1"), "--raft requires --join"),
+        (("node", "--id", "n4", "--learner"), "--learner requires --join"),
         ((*JOIN, *WHERE, "--data-dir", "d", "--secret-file", "missing"), "secret file"),
         (
             (*JOIN, "--raft", "h:0", "--api", "h:1", "--data-dir", "d", "--secret-file", "s"),
@@ -312,7 +314,7 @@ def test_what_the_next_version_waits_for(deskraft: Shell, node: FakeNode) -> Non
         member |= {"program": program, "versions": versions, "reachable": True}
     node.on("GET /api/v1/cluster", ok(told))
     assert deskraft("cluster", "upgrade", "status").stdout.splitlines() == [
-        "Version 1. Programs: n1, n2: 0.3.0 (runs 1 to 2); n3: 0.2.0 (runs 1)",
+        "Version 1. Releases: n1, n2: 0.3.0 (runs 1 to 2); n3: 0.2.0 (runs 1)",
         "Version 2 waits for n3: upgrade or start them, or remove those that will not return",
     ]
     assert "Version 2 waits for n3" in deskraft("cluster", "status").stdout

@@ -132,12 +132,12 @@ def test_a_mix_of_programs_is_told() -> None:
     mixed = [msgspec.structs.replace(each, program=f"0.{each.id[1]}.0") for each in told.members]
     one = msgspec.structs.replace(both["n1"], cluster=msgspec.structs.replace(told, members=mixed))
     (found,) = findings(Examined({**both, "n1": one}), NOW)
-    assert found.found == "members run different programs: n1 0.1.0, n2 0.2.0"
+    assert found.found == "members run different releases: n1 0.1.0, n2 0.2.0"
     views = [
         NodeView(each.api, msgspec.structs.replace(told, node_id=each.id, members=mixed), "")
         for each in mixed
     ]
-    assert "members run different programs (0.1.0, 0.2.0): finish the upgrade" in warnings(views)
+    assert "members run different releases (0.1.0, 0.2.0): finish the upgrade" in warnings(views)
 
 
 def test_a_member_that_lags_is_named() -> None:
@@ -174,7 +174,7 @@ async def test_a_proxy_that_keeps_answers_back_is_noticed(monkeypatch: pytest.Mo
     url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
     async with server:
         async with Client(url) as client:
-            with pytest.raises(NoNodeAnswers, match="no answer in time"):
+            with pytest.raises(NoNodeAnswers, match="the request timed out"):
                 await client.check_stream(url)
             monkeypatch.setattr(calls, "FIRST_BYTES_SECONDS", 60.0)  # on a busy machine
             body = b"retry: 1000\n\n"
@@ -185,7 +185,7 @@ async def test_a_proxy_that_keeps_answers_back_is_noticed(monkeypatch: pytest.Mo
 def test_the_command_says_what_to_do(shell: Shell, node: FakeNode) -> None:
     node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(SOUND)))
     sound = shell("cluster", "doctor")
-    assert sound.exit_code == 0 and sound.stdout.startswith("Nothing found on n1."), sound.output
+    assert sound.exit_code == 0 and sound.stdout.startswith("No problems found on n1."), sound.output
     late = msgspec.structs.replace(SOUND, clock_ahead_seconds=-7.0)
     node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(late)))
     result = shell("cluster", "doctor")
@@ -225,9 +225,9 @@ def test_the_archive_has_no_secrets(shell: Shell, node: FakeNode, tmp_path: Path
     assert "not available" in files["help/n1/metrics.txt"]  # this node has them at an address of their own
     assert (
         files["help/cluster.yml"]
-        == "secret_file: data/secret\nnats: {servers: ['nats://bob:[blotted out]@h:4222']}\n"
+        == "secret_file: data/secret\nnats: {servers: ['nats://bob:[redacted]@h:4222']}\n"
     )
-    assert files["help/logs/1-n1.log"] == "INFO Authorization: Bearer [blotted out]\nINFO event=started\n"
+    assert files["help/logs/1-n1.log"] == "INFO Authorization: Bearer [redacted]\nINFO event=started\n"
     again = shell("cluster", "support", str(packed))
     assert again.exit_code == 2 and "already exists" in again.stderr
 
@@ -237,14 +237,14 @@ def test_the_archive_has_no_secrets(shell: Shell, node: FakeNode, tmp_path: Path
     [
         (
             "smtp: {user: a, password: hunter2, port: 25}",
-            "smtp: {user: a, password: [blotted out], port: 25}",
+            "smtp: {user: a, password: [redacted], port: 25}",
         ),
         ("admin: {password_env: DESKRAFT_ADMIN_PASSWORD}", "admin: {password_env: DESKRAFT_ADMIN_PASSWORD}"),
-        ('{"access_token":"abc"}', '{"access_token":"[blotted out]"}'),
-        ("AGE-SECRET-KEY-1QT50LW3 x", "[blotted out] x"),
-        ("with dk_abc123 x", "with [blotted out] x"),
-        ("aws_secret_access_key = abc", "aws_secret_access_key = [blotted out]"),
-        ("backup-key age1abc 00ff", "[blotted out]"),
+        ('{"access_token":"abc"}', '{"access_token":"[redacted]"}'),
+        ("AGE-SECRET-KEY-1QT50LW3 x", "[redacted] x"),
+        ("with dk_abc123 x", "with [redacted] x"),
+        ("aws_secret_access_key = abc", "aws_secret_access_key = [redacted]"),
+        ("backup-key age1abc 00ff", "[redacted]"),
         ("event=log-in person=019ab0c1", "event=log-in person=019ab0c1"),
     ],
 )

@@ -91,4 +91,4 @@ async def test_who_does_not_answer_or_is_another_is_no_proof() -> None:
     members = Members(HISTORY, HISTORY)
     members.foundings["http://n2:1"] = "g"
     compared = await compare(client(members))
-    assert "another cluster or founding" in compared.faults[0]
+    assert "belongs to another cluster or has another cluster id" in compared.faults[0]

@@ -33,7 +33,7 @@ def test_groups_are_made_looked_at_and_removed(deskraft: Shell, node: FakeNode) 
     assert "annie" in good(deskraft("group", "show", "founders"))
     assert json.loads(good(deskraft("group", "show", "founders", "--json"))) == members
     node.on(f"POST {ALL}", ok(FOUNDERS, 201))
-    assert good(deskraft("group", "create", "founders", "Founders")) == "Made the group Founders.\n"
+    assert good(deskraft("group", "create", "founders", "Founders")) == "Created the group Founders.\n"
     node.on(f"PATCH {ALL}/founders", ok({}))
     good(deskraft("group", "rename", "founders", "Founders of 2019"))
     assert node.asked(f"PATCH {ALL}/founders")[-1].body == {"name": "Founders of 2019"}
@@ -57,7 +57,7 @@ def test_a_zone_is_kept_and_given_back(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok({**MANAGED, "space": {**SPACE, "zone_rules": [ATTIC]}}))
     node.on(f"PATCH {HQ}", ok(change()))
     shown = good(deskraft("space", "show", "hq"))
-    assert "Zone attic: for Founders, for everybody 60 min before, hidden" in shown
+    assert "Zone attic: for Founders, for all users 60 min before, hidden" in shown
     good(deskraft("space", "zone", "hq", "hall", "--group", "founders", "--release-minutes", "1440"))
     good(deskraft("space", "zone", "hq", "attic", "--everybody"))
     attic = {**ATTIC, "groups": ["founders"]}

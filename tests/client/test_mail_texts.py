@@ -25,7 +25,7 @@ def test_mails_in_own_words(shell: Shell, node: FakeNode) -> None:
 
     node.on(f"PUT {TEXTS}", no_content)
     assert shell("mail-text", "set", "en", "confirmed", "--opening", OPENING).stdout == "Saved.\n"
-    assert shell("mail-text", "set", "en", "confirmed").stdout == "The usual words again.\n"
+    assert shell("mail-text", "set", "en", "confirmed").stdout == "Restored the default text.\n"
     assert node.asked(f"PUT {TEXTS}")[0].body == {
         "language": "en",
         "kind": "confirmed",

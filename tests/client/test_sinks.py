@@ -64,7 +64,7 @@ def test_sinks_are_listed_and_shown(deskraft: Shell, node: FakeNode, monkeypatch
     head, mail, hook, standing = deskraft("sink", "list").stdout.splitlines()
     assert head.split() == ["Sink", "Kind", "State", "Behind", "Held", "Dead"]
     assert mail.split() == ["mail", "mail", "active", "3", "1", "2"]
-    assert standing == "mail: in trouble since 2026-11-22 12:00 UTC; no connection"
+    assert standing == "mail: failing since 2026-11-22 12:00 UTC; no connection"
     assert hook.split() == [HOOK_ID, "webhook", "active", "3", "0", "0"]
     assert json.loads(deskraft("sink", "list", "--json").stdout)["items"][0]["why"] == "no connection"
     assert deskraft("sink", "list").stdout.startswith("No sinks.")
@@ -108,7 +108,7 @@ def test_dead_letters_are_shown(deskraft: Shell, node: FakeNode) -> None:
 
 
 @pytest.mark.parametrize(
-    ("act", "sure", "told"), [("replay", (), "Tried again"), ("drop", ("--yes",), "Deleted")]
+    ("act", "sure", "told"), [("replay", (), "Retried"), ("drop", ("--yes",), "Deleted")]
 )
 def test_dead_letters_are_chosen_by_name_or_all(
     deskraft: Shell, node: FakeNode, act: str, sure: tuple[str, ...], told: str
@@ -136,7 +136,7 @@ def test_dropping_asks_first(deskraft: Shell, node: FakeNode) -> None:
     node.on(path, ok({"count": 2}))
     result = deskraft("sink", "drop", "mail", "--all")  # nobody there to say yes
     assert (result.exit_code, node.asked(path)) == (1, [])
-    assert "Delete all dead letters of mail for good?" in result.stderr
+    assert "Permanently delete all dead letters of mail?" in result.stderr
     result = deskraft("sink", "drop", "mail", "--all", "--yes", "--json")
     assert json.loads(result.stdout) == {"sink": "mail", "dropped": 2}
 

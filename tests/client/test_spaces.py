@@ -263,7 +263,7 @@ def test_a_plan_gets_a_picture(deskraft: Shell, node: FakeNode, tmp_path: Path) 
     good(deskraft("space", "picture", "hq", plan, "--units", "16", "--floor", "2"))
     (asked,) = node.asked(f"PUT {HQ}/picture")
     assert (asked.query, asked.body) == ({"floor": "2"}, {"content": "UE5H", "units": 16})
-    assert good(deskraft("space", "picture", "hq", "--remove")) == "The plan has no picture.\n"
+    assert good(deskraft("space", "picture", "hq", "--remove")) == "The floor plan has no image.\n"
     node.on("GET /api/v1/spaces/hq/picture", ok({"as": "bytes"}))
     good(deskraft("space", "picture", "hq", "--save", str(tmp_path / "saved")))
     assert json.loads((tmp_path / "saved").read_bytes()) == {"as": "bytes"}

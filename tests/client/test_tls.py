@@ -84,7 +84,7 @@ async def test_what_is_wrong_with_a_connection_is_said(tls: ssl.SSLContext, tmp_
         code, output = await deskraft(node, tmp_path, "cluster", "members")
         assert code == 3 and "its certificate is not trusted" in output
         code, output = await deskraft(FakeNode(f"https{bare.url[4:]}"), tmp_path, "cluster", "members")
-        assert code == 3 and "does not speak HTTPS" in output
+        assert code == 3 and "does not support HTTPS" in output
     async with Client("http://no-such-host.invalid", deadline_seconds=0.1) as client:
-        with pytest.raises(NoNodeAnswers, match=r"no such host|no answer in time"):
+        with pytest.raises(NoNodeAnswers, match=r"no such host|the request timed out"):
             await client.cluster()

@@ -85,7 +85,7 @@ def test_a_range_counts_the_hour_that_comes_twice(member: Shell, node: FakeNode)
         (("book", "A1", "today", "9-10:30"), "not a whole number of slots of 60 minutes"),
         (("book", "A1", "today", "9-11", "--slots", "3"), "not both"),
         (("book", "A1", "02/12/2030", "9"), "is not a date such as"),
-        (("cancel", "4c5d"), "can mean several bookings"),
+        (("cancel", "4c5d"), "matches several bookings"),
         (("cancel", "a1", "01.12.2026"), "add the time"),
         (("bok",), "Did you mean 'book'"),
     ],

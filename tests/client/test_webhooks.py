@@ -61,7 +61,7 @@ def test_webhooks_are_listed_and_shown(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HOOKS}", ok({"items": [HOOK], "next": None}), ok({"items": [], "next": None}))
     said = deskraft("webhook", "list").stdout
     assert said.startswith(
-        "w-1  active  https://example.org/hook  delivered 7, dead letters 2, in trouble since"
+        "w-1  active  https://example.org/hook  delivered 7, dead letters 2, failing since"
     )
     assert said.endswith(": answered 503\n")
     assert deskraft("webhook", "list").stdout == "No webhooks.\n"

@@ -262,7 +262,7 @@ async def test_scheduled_backups_go_on_when_the_leader_dies(tmp_path: Path) -> N
         Keyring.add_backup_key(tmp_path / "secret", key.backup_key)
         assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
         code, said = await deskraft(cluster, "cluster", "reload", home=home)
-        assert code == 0 and said.count("took up secret") == 3, said
+        assert code == 0 and said.count("applied secret") == 3, said
 
         async def comes() -> bool:
             return bool(backups_in(folder))

@@ -110,6 +110,6 @@ def test_a_large_one_goes_in_parts_and_a_spoiled_one_does_not_stay(
     part.write_bytes(os.urandom(11 << 20))
     bucket.publish(part, "good")
     monkeypatch.setattr(bucket, "_pieces", lambda _: iter([b"something else"]))
-    with pytest.raises(StorageError, match="other bytes"):
+    with pytest.raises(StorageError, match="different content"):
         bucket.publish(part, "spoiled")
     assert bucket.names("") == ["good"]

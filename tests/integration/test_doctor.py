@@ -58,6 +58,6 @@ async def test_the_check_before_a_restart_works_beside_the_running_node(tmp_path
     async with running_cluster(tmp_path) as cluster:
         check = cluster["n1"].refuses_to_start
         status, said = await check("--check")
-        assert status == 0 and "are right for n1" in said, said
+        assert status == 0 and "are valid for n1" in said, said
         status, said = await check("--check", "--data-dir", str(cluster["n2"].data_dir))
         assert status == 2 and "belongs to member n2" in said, said

@@ -45,7 +45,7 @@ async def test_recovery_giving_up_a_new_member_and_a_backup(tmp_path):
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             await metric_reaches(cluster, n1, "rows", 1)
             await admin.write_snapshot(n1.url)
-            with pytest.raises(Refused, match="is sound"):
+            with pytest.raises(Refused, match="is intact"):
                 await admin.give_up_segment(0)
         cluster.kill_all()
 

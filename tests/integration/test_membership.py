@@ -174,9 +174,11 @@ async def test_a_lost_disk_is_refused_until_it_is_replaced(tmp_path: Path) -> No
             for environment in (None, without_password):
                 status, said = await victim.refuses_to_start(environment=environment)
                 assert status == 1, said
-                assert f"the cluster knows {victim.id} by another disk" in said
+                assert f"the cluster has a different disk registered for {victim.id}" in said
                 assert f"deskraft cluster replace {victim.id}" in said
-                assert said.splitlines()[-1].startswith("deskraft node: the cluster knows "), said
+                assert said.splitlines()[-1].startswith("deskraft node: the cluster has a different disk "), (
+                    said
+                )
                 shutil.rmtree(victim.data_dir)
             await load.progress(SOME_ANSWERS)
             assert "with an empty folder" in await operator.done("cluster", "replace", victim.id)
@@ -209,7 +211,7 @@ async def test_a_member_moves_to_other_addresses_under_load(tmp_path: Path) -> N
             text = config.read_text().replace(leader.raft, raft).replace(leader.api, api)
             config.write_text(text)
             status, said = await leader.refuses_to_start()
-            assert status == 1 and "start it over an empty folder" in said, said
+            assert status == 1 and "start it with an empty folder" in said, said
             shutil.rmtree(leader.data_dir)
             leader.raft, leader.api, leader.url = raft, api, f"http://{api}"
             leader.start()
@@ -238,7 +240,7 @@ async def test_lost_disks_begin_no_empty_cluster(tmp_path: Path) -> None:
             node.start()
         for node in lost:
             assert await node.wait_for_exit() == 1
-            assert f"the cluster knows {node.id} by another disk" in node.tail()
+            assert f"the cluster has a different disk registered for {node.id}" in node.tail()
             shutil.rmtree(node.data_dir)
             (tmp_path / f"{node.id} aside").rename(node.data_dir)
             node.start()

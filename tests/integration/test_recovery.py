@@ -52,7 +52,7 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
             node.kill()
         both = [*recover, "--from", str(lost[0].data_dir)]
         code, said = await deskraft(cluster, *both, "--yes", home=home)
-        assert code == 1 and "nothing is lost: n1 and n2 are enough" in said, said
+        assert code == 1 and "nothing is lost: n1 and n2 are a majority" in said, said
         shutil.move(lost[0].data_dir, tmp_path / "found-later")
         shutil.rmtree(lost[1].data_dir)
 
@@ -100,7 +100,7 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
             seen = await cluster.statuses(rest)
             heard = [m for said in seen.values() for m in said.members if m.id == "n2" and m.reachable]
             return not dead.alive or (
-                len(seen) == 2 and not heard and "founded another time" in dead.tail(200)
+                len(seen) == 2 and not heard and "its cluster id differs" in dead.tail(200)
             )
 
         await cluster.wait_until(refused, 20, "the dead member is not refused")

@@ -167,7 +167,7 @@ async def the_log_requires_it_until_the_operator_goes_back(operator: Operator) -
         _, writer = await asyncio.open_connection(*stale.raft.split(":"))
         writer.write(b"hello")
         writer.close()
-        return any("this one: it does not speak TLS" in line for line in stale.last_run())
+        return any("this one: it does not support TLS" in line for line in stale.last_run())
 
     await cluster.wait_until(refuses_clear_text, LEADER_SECONDS, "an old file opens a member")
     await all_require_it(operator)

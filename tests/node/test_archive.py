@@ -64,7 +64,7 @@ def test_no_flipped_bit_and_no_cut_gives_other_rows(disk: RealDisk) -> None:
 
 
 @pytest.mark.parametrize(
-    ("ids", "why"), [("uvwxyz", "of another cluster"), ("abcde", "an older copy: it has 1 of 2 rows")]
+    ("ids", "why"), [("uvwxyz", "belongs to another cluster"), ("abcde", "an older copy: it has 1 of 2 rows")]
 )
 def test_another_file_is_named_for_what_it_is(disk: RealDisk, ids: str, why: str) -> None:
     view = archive(disk)
@@ -84,7 +84,7 @@ def test_blocks_are_read_without_their_segment(disk: RealDisk, monkeypatch: pyte
 def test_a_row_of_another_owner_fails_the_hash(disk: RealDisk) -> None:
     view = archive(disk)
     first, *rest = segments.load(disk, view, 0)
-    with pytest.raises(segments.DamagedSegmentError, match="other rows"):
+    with pytest.raises(segments.DamagedSegmentError, match="rows that differ"):
         segments.checked(view, 0, segments.pack(view, 0, [replace(first, owner="bob"), *rest]))
 
 
@@ -114,7 +114,7 @@ def test_the_index_leaves_the_last_room_to_the_journal(
     view = archive(disk)
     with monkeypatch.context() as patch:
         patch.setattr(disk, "free_bytes", lambda: 1 << 20)
-        with pytest.raises(StorageError, match="no room"):
+        with pytest.raises(StorageError, match="not enough disk space"):
             found(disk, view, "a")
     assert found(disk, view, "a") == [0]
 

@@ -162,7 +162,8 @@ def test_a_failed_write_stops_the_member_and_spares_the_old_file(fault: str, err
 
 
 @pytest.mark.parametrize(
-    "why", ["is missing", "does not begin like", "of another cluster", "an older copy", "cannot be read"]
+    "why",
+    ["is missing", "has no segment header", "belongs to another cluster", "an older copy", "cannot be read"],
 )
 def test_a_bad_file_is_named_and_repaired(why: str) -> None:
     member = Member(peer=Member().store()).store()
@@ -172,7 +173,7 @@ def test_a_bad_file_is_named_and_repaired(why: str) -> None:
     elif why == "cannot be read":
         member.disk.unreadable = True
     else:
-        ids = {"of another cluster": "uvwxyz", "an older copy": "abcde"}.get(why)
+        ids = {"belongs to another cluster": "uvwxyz", "an older copy": "abcde"}.get(why)
         member.put(LAST, Member(ids).store().disk.peek(LAST) if ids else b"garbage")
     member.wait()
     alarm, note = member.lines
@@ -272,7 +273,7 @@ def test_rows_after_the_lost_ones_are_still_checked_by_the_hash() -> None:
     archive_one_more(member)
     view = member.store().archive.view()
     other = segments.load(member.disk, view, 0)[1]
-    with pytest.raises(segments.DamagedSegmentError, match="other rows"):
+    with pytest.raises(segments.DamagedSegmentError, match="rows that differ"):
         segments.proved(view, 1, [LOST_ROW, LOST_ROW, other])
 
 

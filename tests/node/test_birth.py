@@ -52,7 +52,7 @@ def test_two_wiped_members_do_not_replace_what_a_restarted_one_has(seed: int) ->
     assert disk_of(table, "n1").entries == before
     assert "root" in table.core("n1").state.accounts.users
     for node_id in ("n2", "n3"):
-        assert "another disk" in table.nodes[node_id].failed
+        assert "a different disk" in table.nodes[node_id].failed
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -139,7 +139,9 @@ def test_a_member_listens_where_the_cluster_knows_it(disk: Disk) -> None:
     for raft, api in (("n2:7001", seat.api), (seat.raft, "n2:1")):
         with pytest.raises(StorageError) as refusal:
             data_directory.refuse_unknown_address(founded, "n2", raft, api)
-        assert f"the cluster knows n2 at {seat.raft} (peers) and {seat.api} (API)" in str(refusal.value)
+        assert f"the cluster has n2 registered at {seat.raft} (peers) and {seat.api} (API)" in str(
+            refusal.value
+        )
         assert f"deskraft cluster move n2 --raft {raft} --api {api}" in str(refusal.value)
 
 

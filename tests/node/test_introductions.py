@@ -251,6 +251,6 @@ async def test_programs_with_other_rules_do_not_talk(net: Net, caplog: pytest.Lo
     assert {verdict for _, verdict in one.greeted + two.greeted} == {other}
     assert not (one.up or two.up or one.accepted or two.accepted)
     for node_id in ("n1", "n2"):
-        assert caplog.text.count(f"refused the member {node_id}: its program and ours") == 1
-    assert caplog.text.count("refuses this member: its program and ours") == 2
-    assert "Run releases on every node that work together" in caplog.text
+        assert caplog.text.count(f"refused the member {node_id}: its build applies commands") == 1
+    assert caplog.text.count("refuses this member: its build applies commands") == 2
+    assert "Install compatible releases on all nodes" in caplog.text

@@ -598,8 +598,8 @@ async def test_a_member_whose_disk_hangs_refuses_and_ends(
         )
     await until(lambda: trio.leader() not in (None, leader), "another leader")
     assert loop.time() - began < 3.0
-    assert leader.not_ready_because() == "the disk of this node does not answer"
-    with pytest.raises(UnavailableError, match="does not answer"):
+    assert leader.not_ready_because() == "the disk of this node is not responding"
+    with pytest.raises(UnavailableError, match="is not responding"):
         await leader.execute(
             register("late"), scope="x", key="l", fingerprint=b"f", session_id="", timeout_seconds=1.5
         )

@@ -144,7 +144,7 @@ def test_two_wiped_of_three_do_not_found_the_cluster_anew() -> None:
     for node_id in ("n2", "n3"):
         table.restart(node_id)
     assert table.run(3.0, lambda: all(table.nodes[node_id].core is None for node_id in ("n2", "n3")))
-    assert "another disk" in table.nodes["n2"].failed
+    assert "a different disk" in table.nodes["n2"].failed
     assert table.core("n1").applied_membership.configuration.founding == founding
 
 
@@ -177,7 +177,7 @@ def test_a_disk_that_was_given_up_does_not_take_its_seat_again() -> None:
     assert ask(table, "replace", "n3") == ""
     table.heal()
     assert table.run(3.0, lambda: table.nodes["n3"].core is None)
-    assert "another disk" in table.nodes["n3"].failed
+    assert "a different disk" in table.nodes["n3"].failed
     assert leader.journal.membership.configuration.by_id["n3"].incarnation == ""
     table.wipe("n3")
     table.restart("n3")
@@ -288,7 +288,7 @@ def test_one_who_has_it_in_its_log_outweighs_one_who_lags_behind() -> None:
         greetings.tick("n5", core.known_index, core.state.versions, 2 * REFUSED_SECONDS)
     alone = Admission()
     alone.note(behind, 0.0)
-    with pytest.raises(NoPlaceError, match="by another disk"):
+    with pytest.raises(NoPlaceError, match="a different disk registered"):
         alone.tick("n5", core.known_index, core.state.versions, 2 * REFUSED_SECONDS)
 
 
@@ -625,5 +625,5 @@ def test_a_follower_refuses_late_and_only_by_news() -> None:
     filled.note(refusal, 0.0, last_index=346)
     empty.tick("n3", 0, range(1, 2), 2 * REFUSED_SECONDS)
     filled.tick("n3", 0, range(1, 2), DOUBTED_SECONDS)
-    with pytest.raises(NoPlaceError, match="another disk"):
+    with pytest.raises(NoPlaceError, match="a different disk"):
         empty.tick("n3", 0, range(1, 2), DOUBTED_SECONDS)

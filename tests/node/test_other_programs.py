@@ -22,7 +22,7 @@ async def test_a_rolling_restart_onto_other_rules_acknowledges_nothing(tmp_path:
         await trio.start("n1", program=Program("tomorrow's", 1, ("rules of tomorrow",)))
         alone = trio.members["n1"]
         await until(
-            lambda: "run releases on every node that work together" in (alone.not_ready_because() or ""),
+            lambda: "install compatible releases on all nodes" in (alone.not_ready_because() or ""),
             "a reason",
         )
         assert "n2, n3" in (alone.not_ready_because() or "")

@@ -62,7 +62,7 @@ def test_a_later_term_counts_more_than_a_longer_log(tmp_path: Path) -> None:
 
 def test_nothing_is_recovered_while_a_majority_is_left(tmp_path: Path) -> None:
     folders = [left_by(tmp_path, 1, 1), left_by(tmp_path, 2, 1)]
-    with pytest.raises(UnfitError, match="nothing is lost: n1 and n2 are enough"):
+    with pytest.raises(UnfitError, match="nothing is lost: n1 and n2 are a majority"):
         best_survivor(folders, SEGMENT_BYTES)
     assert best_survivor(folders[:1], SEGMENT_BYTES)[1].lost == ["n2", "n3"]
 

@@ -43,7 +43,7 @@ def test_create_never_replaces(tmp_path: Path) -> None:
     path = tmp_path / "secret"
     Keyring.create(path)
     before = path.read_bytes()
-    with pytest.raises(SecretError, match="it is there already"):
+    with pytest.raises(SecretError, match="it already exists"):
         Keyring.create(path)
     assert path.read_bytes() == before
     assert len(list(tmp_path.iterdir())) == 1
@@ -87,7 +87,7 @@ def test_whoever_holds_keys_has_those_of_today() -> None:
 
 
 def test_an_unchanged_file_with_a_backup_key_is_no_change(tmp_path: Path) -> None:
-    """During a rotation, "took up secret" is the operator's proof that a member got the new file."""
+    """During a rotation, "applied secret" is the operator's proof that a member got the new file."""
     path = _file(tmp_path, f"{OLD}\n")
     secret = Keyring.load(path)
     Keyring.add_backup_key(path, RecoveryKey.generate().backup_key)
@@ -109,12 +109,12 @@ def test_nothing_of_it_is_shown() -> None:
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
-        ("", "no secret in it"),
-        ("# only a comment\n\n", "no secret in it"),
+        ("", "it contains no secret"),
+        ("# only a comment\n\n", "it contains no secret"),
         ("x" * 31, "secret 1 is shorter than 32 characters"),
         (f"{OLD}\nshort\n", "secret 2 is shorter than 32 characters"),
-        (f"{OLD}\n{OLD}\n", "secret 2 is there twice"),
-        ("\n".join(f"{i:032}" for i in range(17)), "17 secrets in it; at most 16"),
+        (f"{OLD}\n{OLD}\n", "secret 2 is listed twice"),
+        ("\n".join(f"{i:032}" for i in range(17)), "it contains 17 secrets; at most 16 are allowed"),
         ("x" * 70_000, "larger than 65536 bytes"),
     ],
 )

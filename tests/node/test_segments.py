@@ -296,7 +296,7 @@ def test_an_empty_segment_stops(disk: Disk, which: int) -> None:
     """A segment has its first frame before its name, so one of zeros has lost its content."""
     names = filled(disk)
     spoil(disk, names[which], 0, bytes(SEGMENT_BYTES))
-    with pytest.raises(CorruptJournalError, match=f"{names[which]}: nothing is left"):
+    with pytest.raises(CorruptJournalError, match=f"{names[which]}: all of its content is lost"):
         opened(disk)
 
 
@@ -313,7 +313,7 @@ def test_without_the_word_where_it_ends_a_journal_is_not_believed(disk: Disk) ->
     """An incomplete copy may lack that file and the last segment together."""
     names = filled(disk)
     disk.remove(names[-1].replace(".seg", ".last"))
-    with pytest.raises(CorruptJournalError, match="which says where it ends"):
+    with pytest.raises(CorruptJournalError, match="which records where it ends"):
         opened(disk)
 
 

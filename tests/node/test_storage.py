@@ -265,7 +265,7 @@ def damaged_disk(content: bytes, name: str = snapshot_files.snapshot_name(40)) -
 
 
 def refused(content: bytes, name: str = snapshot_files.snapshot_name(40)) -> None:
-    with pytest.raises(CorruptSnapshotError, match="Do not delete anything by guess"):
+    with pytest.raises(CorruptSnapshotError, match="Do not delete individual files"):
         snapshot_files.load(damaged_disk(content, name), name)
 
 
@@ -335,7 +335,7 @@ def test_a_received_snapshot_is_checked_before_it_counts(snapshot_bytes: bytes) 
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))
     receiver.write(0, snapshot_bytes)
     # whole, and of a version that this program does not run
-    with pytest.raises(OtherProgramError, match="begins with 2"):
+    with pytest.raises(OtherProgramError, match="supports 2 or later"):
         receiver.publish(range(2, 4))
     assert disk.names() == []
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))

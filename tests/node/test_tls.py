@@ -270,7 +270,7 @@ def breaks(spoil: Callable[[Path], object]) -> Callable[[Office], Config]:
         (breaks(lambda folder: (folder / "n1.pem").unlink()), "n1.pem cannot be used: No such file"),
         (breaks(lambda folder: (folder / "n1.pem").write_text("x")), "there is no certificate in"),
         (breaks(lambda folder: (folder / "n1.key").write_text("x")), "n1.key cannot be used: not PEM"),
-        (breaks(lambda folder: (folder / "n1.key").chmod(0o604)), "everybody may read it; run: chmod o-rwx"),
+        (breaks(lambda folder: (folder / "n1.key").chmod(0o604)), "it is world-readable; run: chmod o-rwx"),
         (breaks(lambda folder: (folder / "ca.key").replace(folder / "n1.key")), "is not the key of the"),
         (breaks(lambda folder: Authority.open(folder).issue("n1", ["10.9.9.9"], 9)), "IP address mismatch"),
         (breaks(lambda folder: Authority.open(folder).issue("n1", [HERE], 0)), "certificate has expired"),
@@ -319,7 +319,7 @@ def test_an_authority_is_made_once(office: Office, tmp_path: Path) -> None:
         Authority.create(folder, "desks")
     with pytest.raises(AuthorityError, match="overwritten"):
         office.authority.issue("ca", [HERE], 9)
-    with pytest.raises(AuthorityError, match="no authority"):
+    with pytest.raises(AuthorityError, match="no certificate authority"):
         Authority.open(tmp_path)
     with pytest.raises(AuthorityError, match="to be renewed"):
         office.authority.renew("n7", 9)

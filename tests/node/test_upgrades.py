@@ -22,7 +22,7 @@ __all__ = ["real_clock_afterwards"]
 
 OLD = Program("deskraft before", PROGRAM.first, PROGRAM.rules[:1])
 NEW = Program("deskraft next", OLD.first, (*OLD.rules, "rules of version 2"))
-STOPS = "works by version 2, and this program knows none after 1"
+STOPS = "runs version 2, and this release supports up to 1"
 
 
 @pytest.fixture
@@ -65,7 +65,7 @@ async def test_the_version_rises_when_the_last_member_can_follow(
     await until(lambda: seen_by(trio, "n2") == {"n1": [1, 2], "n2": [1, 2], "n3": [1, 1]}, "all have met")
     await until(lambda: awaited(trio) == ["n3"], "the old member alone is waited for")
     since("OpenSession", 2)
-    with pytest.raises(NotYetError, match="waits for n3 to run a newer program"):
+    with pytest.raises(NotYetError, match="waiting for n3 to run a newer release"):
         await trio.members["n1"].execute(
             OpenSession("s", "admin", "", "", 1),
             scope="x",

@@ -157,7 +157,7 @@ def test_a_running_member_is_left_alone(folder: Path) -> None:
     disk.close()
     with ReadOnlyDisk(folder), pytest.raises(StorageError, match="in use"):
         RealDisk(folder)
-    with ReadOnlyDisk(folder) as looking, pytest.raises(AssertionError, match="only looked at"):
+    with ReadOnlyDisk(folder) as looking, pytest.raises(AssertionError, match="opened read-only"):
         looking.create("x")
 
 
@@ -205,7 +205,7 @@ def test_a_missing_segment_or_journal_is_found(folder: Path) -> None:
     (folder / "journal-0000000001.last").unlink()
     assert "the journal is missing" in faults_in(folder)
     (folder / "identity.json").unlink()
-    assert "no member has lived here" in faults_in(folder)
+    assert "not a member's data directory" in faults_in(folder)
 
 
 def test_a_torn_end_is_noted_and_left(folder: Path) -> None:
@@ -288,7 +288,7 @@ def test_a_wrong_row_is_found_beside_a_right_one(tmp_path: Path) -> None:
         assert examine_directory(folder, SEGMENT_BYTES).proved
     one, other = examine_directories(folders, SEGMENT_BYTES)
     assert one.digest == other.digest and one.proved
-    assert ["other rows than" in fault for fault in other.faults] == [True]
+    assert ["its rows differ from" in fault for fault in other.faults] == [True]
 
 
 def test_overlaps_and_false_bitmaps_are_counted_by_hand() -> None:
@@ -299,7 +299,7 @@ def test_overlaps_and_false_bitmaps_are_counted_by_hand() -> None:
     assert days is not None
     kept = dict(days)
     days.clear()
-    assert ["what is taken" in fault for fault in faults_of_state(world.state)] == [True]
+    assert ["the occupancy of seat" in fault for fault in faults_of_state(world.state)] == [True]
     world.booked("b2")
     assert any("b1 and b2" in fault and "overlap" in fault for fault in faults_of_state(world.state))
     assert days == kept
@@ -364,7 +364,7 @@ def test_without_the_recovery_key_only_damage_is_seen(backup: tuple[Path, World]
     path, _ = backup
     examined = examine_backup(path, None)
     assert not examined.proved and not examined.faults
-    assert "who made it" in examined.unproved[0] and "--identity" in examined.unproved[0]
+    assert "its origin and contents" in examined.unproved[0] and "--identity" in examined.unproved[0]
     data = path.read_bytes()
     path.write_bytes(data[:99] + bytes([data[99] ^ 1]) + data[100:])
     assert "damaged" in examine_backup(path, None).faults[0]

@@ -211,7 +211,7 @@ def test_a_mistake_in_the_file_is_one_line(launch: Launch) -> None:
     text = (launch.folder / "cluster.yml").read_text()
     (launch.folder / "cluster.yml").write_text(text.replace("cluster: test", "cluster: 7"))
     status, line = launch.refused()
-    assert (status, line.startswith("deskraft demo: cluster.yml: cluster: a text expected")) == (2, True)
+    assert (status, line.startswith("deskraft demo: cluster.yml: cluster: a string expected")) == (2, True)
     assert not launch.data.exists()
 
 

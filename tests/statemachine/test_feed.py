@@ -141,7 +141,7 @@ def test_whichever_way_a_member_comes_its_feed_is_the_same(batches: list[Batch],
 def test_a_feed_that_cannot_be_is_refused(rows: list[Any]) -> None:
     world = World()
     *pieces, _, tail = bodies(b"".join(world.state.freeze().chunks()))
-    with pytest.raises(SnapshotError, match="a feed out of order"):
+    with pytest.raises(SnapshotError, match="event feed out of order"):
         restore(framed([*pieces, rows_of("feed", rows), tail]))
 
 

@@ -198,19 +198,19 @@ def test_rows_that_cannot_be(written: bytes, world: World) -> None:
     """One row of each kind twice, or without its owner, or doubled seats: each is refused by its own check."""
     pieces = bodies(written)
     for at, table, complaint in (
-        (1, "spaces", "a space twice"),
-        (2, "users", "a user twice"),
-        (3, "sessions", "a session twice"),
-        (4, "bookings", "a booking twice"),
-        (5, "outcomes", "key twice"),
+        (1, "spaces", "duplicate space"),
+        (2, "users", "duplicate user"),
+        (3, "sessions", "duplicate session"),
+        (4, "bookings", "duplicate booking"),
+        (5, "outcomes", "duplicate idempotency key"),
     ):
         rows = TABLES[table].decode(msgspec.msgpack.decode(pieces[at], type=Rows).rows)
         twice = rows_of(table, [*rows, rows[0]])
         with pytest.raises(SnapshotError, match=complaint):
             restore(framed([*pieces[:at], twice, *pieces[at + 1 :]]))
-    with pytest.raises(SnapshotError, match="a session of nobody"):
+    with pytest.raises(SnapshotError, match="session for an unknown user"):
         restore(framed([*pieces[:2], *pieces[3:]]))
-    with pytest.raises(SnapshotError, match="a booking of no seat"):
+    with pytest.raises(SnapshotError, match="booking for an unknown seat"):
         restore(framed([pieces[0], *pieces[2:]]))
     with pytest.raises(SnapshotError, match="tables out of order"):
         restore(framed([pieces[0], pieces[2], pieces[1], *pieces[3:]]))
@@ -218,9 +218,9 @@ def test_rows_that_cannot_be(written: bytes, world: World) -> None:
         restore(framed([pieces[0], *pieces]))
     live = world.state.bookings.by_id["b2"]
     for change, complaint in (
-        ({"id": "x", "start_cell": live.end_cell - 1, "end_cell": live.end_cell + 1}, "two bookings"),
-        ({"id": "x", "end_cell": live.start_cell}, "no time"),
-        ({"id": "x", "user_id": "nobody"}, "of nobody"),
+        ({"id": "x", "start_cell": live.end_cell - 1, "end_cell": live.end_cell + 1}, "overlapping bookings"),
+        ({"id": "x", "end_cell": live.start_cell}, "invalid time"),
+        ({"id": "x", "user_id": "nobody"}, "for an unknown user"),
     ):
         wrong = msgspec.structs.replace(live, **change)
         extra = rows_of("bookings", [*world.state.bookings.by_id.values(), wrong])

@@ -323,12 +323,12 @@ def test_rows_that_cannot_be(world: Premises) -> None:
     assert world.revise(name="Other").ok
     pieces = bodies(b"".join(world.state.freeze().chunks()))
     for table, rows, complaint in (
-        ("space_rules", [SpaceRules("hq")] * 2, "rules of a space twice"),
-        ("space_rules", [SpaceRules("none")], "rules of no space"),
-        ("seat_details", [SeatDetails("hq", "A1", "A1")] * 2, "details of a seat twice"),
-        ("seat_details", [SeatDetails("none", "A1", "A1")], "details of no space"),
-        ("seat_details", [SeatDetails("hq", "Z9", "Z9")], "details of no seat"),
-        ("seat_details", [SeatDetails("hq", "A1", "A1", retired=True)], "details of no seat"),
+        ("space_rules", [SpaceRules("hq")] * 2, "duplicate space rules"),
+        ("space_rules", [SpaceRules("none")], "rules for an unknown space"),
+        ("seat_details", [SeatDetails("hq", "A1", "A1")] * 2, "duplicate seat details"),
+        ("seat_details", [SeatDetails("none", "A1", "A1")], "seat details for an unknown space"),
+        ("seat_details", [SeatDetails("hq", "Z9", "Z9")], "details for an unknown seat"),
+        ("seat_details", [SeatDetails("hq", "A1", "A1", retired=True)], "details for an unknown seat"),
     ):
         with pytest.raises(SnapshotError, match=complaint):
             restore(framed([*pieces[:2], rows_of(table, rows), *pieces[3:]]))

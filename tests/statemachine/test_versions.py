@@ -44,14 +44,14 @@ def test_a_program_that_cannot_follow_stops_where_it_would_go_wrong() -> None:
     assert old.state.digest == new.state.digest
     assert old.do(HoldUpgrades(False), session="s-root").ok
     with pytest.raises(
-        UnknownVersionError, match="works by version 2, and this program knows none after 1: install"
+        UnknownVersionError, match="runs version 2, and this release supports up to 1: install"
     ):
         old.do(RaiseVersion(2))
     new.do(HoldUpgrades(False), session="s-root")
     new.do(RaiseVersion(2))
-    with pytest.raises(UnknownVersionError, match="works by version 2"):
+    with pytest.raises(UnknownVersionError, match="runs version 2"):
         restore(new.state.freeze().chunks(), OLD)
-    with pytest.raises(UnknownVersionError, match="of version 1, and this program begins with 2"):
+    with pytest.raises(UnknownVersionError, match="has version 1, and this release supports 2 or later"):
         restore(World().state.freeze().chunks(), range(2, 4))
 
 

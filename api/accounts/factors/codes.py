@@ -73,7 +73,7 @@ def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProo
     if seeds and not any(seeds.values()):
         raise Refusal(
             "unavailable",
-            "This node's secret file does not open your app's key. Use a passkey or a recovery code.",
+            "This node's secret file cannot decrypt your authenticator key. Use a passkey or a recovery code.",
         )
     strict = services.config.web.authentication.strict_totp
     for factor_id, seed in seeds.items():

@@ -36,7 +36,8 @@ audit = logging.getLogger("deskraft.audit")
 LogInTicket = Annotated[
     str,
     Meta(
-        max_length=32_768, description="From the refusal `factor-needed`. Without it a passkey logs in alone."
+        max_length=32_768,
+        description="The ticket from the `factor-needed` error. Omit it to log in with a passkey alone.",
     ),
 ]
 
@@ -44,7 +45,9 @@ LogInTicket = Annotated[
 class ProofBody(Body, frozen=True, omit_defaults=True):
     """A code or a passkey."""
 
-    code: Annotated[str, Meta(max_length=64, description="Of an authenticator app, or a recovery code.")] = ""
+    code: Annotated[
+        str, Meta(max_length=64, description="A code from an authenticator app, or a recovery code.")
+    ] = ""
     passkey: Annotated[
         dict[str, Any] | None, Meta(description="The browser's PublicKeyCredential as JSON.")
     ] = None

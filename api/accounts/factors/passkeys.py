@@ -61,7 +61,7 @@ class Assertion:
             client_data = msgspec.json.decode(_bytes(credential.response.client_data), type=_ClientData)
             self.challenge = _bytes(client_data.challenge).decode()
         except (ValueError, RecursionError):
-            raise Refusal("wrong-factor", "This is no answer of a passkey.") from None
+            raise Refusal("wrong-factor", "This is not a valid passkey response.") from None
 
 
 def id_of(user_id: str, credential_id: bytes) -> str:
@@ -138,7 +138,9 @@ async def created(context: RequestContext, given: Json, challenge: bytes) -> Pas
                 credential=given, expected_challenge=challenge, expected_rp_id=host, expected_origin=origins
             )
         except Exception as error:  # hostile CBOR and keys raise much besides the library's own errors
-            raise Refusal("wrong-factor", f"The passkey was not made for this request at {host}.") from error
+            raise Refusal(
+                "wrong-factor", f"The passkey was not created for this request at {host}."
+            ) from error
         return Passkey(made.credential_id, made.credential_public_key, made.sign_count, made.user_verified)
 
     passkey = await asyncio.to_thread(verify)

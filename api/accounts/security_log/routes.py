@@ -110,7 +110,7 @@ def _page(context: RequestContext, state: State, party: str, reader_id: str) -> 
     numbers = list(log.by_party.get(party, ()) if party else log.records)
     before = _number(query["cursor"]) if "cursor" in query else log.count + 1
     if not before:
-        raise parameter_refusal("cursor", "is not one that this call has given")
+        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
     at = bisect_left(numbers, before)
     last, items = max(0, at - MAX_SCANNED), []
     while at > last:

@@ -19,7 +19,10 @@ class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
     """What to revoke besides sessions."""
 
     tokens: Annotated[
-        bool, Meta(description="All access tokens, of service accounts too, and links for a new password.")
+        bool,
+        Meta(
+            description="Also revoke all access tokens, including those of service accounts, and all password reset links."
+        ),
     ] = False
 
 
@@ -28,7 +31,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/admin/end-sessions",
-    "Log everybody out",
+    "Log out all users",
     {204: None},
     body=EndAllSessionsBody,
     problems=("forbidden",),

@@ -104,7 +104,7 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
 async def token(context: RequestContext, _: EmptyBody) -> web.Response:
     """Exchanges the session cookie for an access token.
 
-    Returns 204 when nobody is logged in.
+    Returns 204 if there is no session.
     """
     secure = _page_is_secure(context)
     cookies = context.services.browser_cookies

@@ -41,7 +41,10 @@ class HandOverBody(Body, frozen=True):
     challenge: Annotated[str, Meta(max_length=100)]
     signature: Annotated[
         str,
-        Meta(pattern="^[0-9a-f]{128}$", description="Of the challenge, by ECDSA with SHA-256: r, then s."),
+        Meta(
+            pattern="^[0-9a-f]{128}$",
+            description="The ECDSA signature of the challenge with SHA-256: r, then s.",
+        ),
     ]
 
 

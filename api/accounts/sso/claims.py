@@ -26,7 +26,7 @@ def identifier(token: Json, name: str) -> str:
     """`sub`, `sid` or `jti`; empty when it is missing. Raises SsoError."""
     value = token.get(name, "")
     if not isinstance(value, str) or len(value) > MAX_TEXT_CHARS or not value.isprintable():
-        raise SsoError(f"wrong in the token: {name}")
+        raise SsoError(f"invalid token claim: {name}")
     return value
 
 
@@ -55,8 +55,8 @@ def claims_of(provider: Provider, token: Json, userinfo: Json, *, with_name: boo
     given, named = given_groups(provider, both), _named_groups(provider)
     if given is None and named and _is_overage(provider, both):
         raise GroupOverageError(
-            f"the provider has left out the claim {provider.groups_claim}, as the user is in too many groups: "
-            "have it send only the groups assigned to the application, or app roles"
+            f"the provider omitted the claim {provider.groups_claim} because the user is in too many "
+            "groups: configure it to send only the groups assigned to the application, or app roles"
         )
     groups = tuple(name for name in named if name in (given or ()))
     login, login_key = _login(subject, _claim(both, provider.login_claim), address)

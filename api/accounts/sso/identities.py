@@ -40,7 +40,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/me/identities/{provider}",
-    "Begin to link my account",
+    "Start linking my account",
     {200: LinkView},
     body=LinkBody,
     keyed=False,

@@ -81,7 +81,7 @@ audit = logging.getLogger("deskraft.audit")
 
 
 class ProgramCodeBody(Body, frozen=True):
-    """The code that the browser delivered to the program's port, and the verifier whose hash was `challenge`."""
+    """The code that the browser delivered to the native client's port, and the verifier whose hash was `challenge`."""
 
     code: Annotated[str, Meta(max_length=32_768)]
     verifier: Annotated[str, Meta(min_length=43, max_length=128)]
@@ -90,8 +90,10 @@ class ProgramCodeBody(Body, frozen=True):
 ISS = text_parameter("iss", "The issuer.")
 _START = (
     text_parameter("next", "The route of the page afterwards, such as `#/mine`. Anything else is ignored."),
-    text_parameter("port", "For a program: where it listens on 127.0.0.1.", "[1-9][0-9]{3,4}"),
-    text_parameter("challenge", "For a program: SHA-256 of its verifier, in base64url.", "[A-Za-z0-9_-]{43}"),
+    text_parameter("port", "For a native client: the port it listens on at 127.0.0.1.", "[1-9][0-9]{3,4}"),
+    text_parameter(
+        "challenge", "For a native client: the SHA-256 of its verifier, in base64url.", "[A-Za-z0-9_-]{43}"
+    ),
     text_parameter("link", "The ticket for linking an account."),
     text_parameter("test", "The ticket of a test log-in."),
     text_parameter("fresh", "Ask the provider to authenticate the person again."),
@@ -100,8 +102,8 @@ _START = (
 )
 _CALLBACK = (
     text_parameter("code", "The authorization code."),
-    text_parameter("state", "As it was sent."),
-    text_parameter("error", "Why the provider gives no code."),
+    text_parameter("state", "The state from the authorization request."),
+    text_parameter("error", "The provider's error, if it returns no code."),
     ISS,
 )
 CALLS = Routes()
@@ -126,13 +128,15 @@ async def provider_in_path(context: RequestContext) -> Provider:
     outside_seconds=PROVIDER_SECONDS,
 )
 async def start(context: RequestContext, _: None) -> web.Response:
-    """Redirects to the provider, with the flow in a cookie; nothing is written to the log. A program passes its loopback `port` and
+    """Redirects to the provider, with the flow in a cookie; nothing is written to the log. A native client passes its loopback `port` and
     a `challenge`, the base64url SHA-256 of a random verifier.
     """
     query, services, origin = context.query, context.services, public_origin(context)
     port, challenge = int(query.get("port", 0)), query.get("challenge", "")
     if bool(port) != bool(challenge) or port > 65535 or (port and "link" in query):
-        raise parameter_refusal("port", "must be a port, with challenge and without link")
+        raise parameter_refusal(
+            "port", "must be a port number; it requires `challenge` and cannot be combined with `link`"
+        )
     route = query["next"] if _ROUTE.fullmatch(query.get("next", "")) else "#/book"
     trial = _trial_ticket(context)
     for_page = not port and "link" not in query and trial is None
@@ -220,7 +224,7 @@ def _authorization_url(endpoint: str, provider: Provider, flow: Flow, *, ask_aga
     outside_seconds=PROVIDER_SECONDS,
 )
 async def callback(context: RequestContext, _: None) -> web.Response:
-    """Works on any node. Redirects to the page, or to the program's port with `state` and `code` or `error`."""
+    """Works on any node. Redirects to the page, or to the native client's port with `state` and `code` or `error`."""
     services, secure = context.services, is_secure(context)
     cookie = context.request.cookies.get(flow_cookie(context), "")
     test = tickets.read(services, cookie, TrialFlow)
@@ -229,12 +233,16 @@ async def callback(context: RequestContext, _: None) -> web.Response:
         # The cookie stays: an attacker's link must not end a flow that is under way.
         return redirect(
             context,
-            failure(context, SsoError("this browser has no flow with that state"), 0, "", linking=False),
+            failure(
+                context, SsoError("this browser has no sign-on flow with that state"), 0, "", linking=False
+            ),
         )
     cookies = [set_cookie(flow_cookie(context), "", 0, secure, "Lax")]
     if test is not None and context.request.match_info["provider"] != flow.provider_id:
         return redirect(
-            context, end_trial(context, test.trial, None, "another provider has answered"), *cookies
+            context,
+            end_trial(context, test.trial, None, "the response came from a different provider"),
+            *cookies,
         )
     if test is not None:
         return redirect(context, end_trial(context, test.trial, flow, provider_error(context)), *cookies)
@@ -262,7 +270,7 @@ async def callback(context: RequestContext, _: None) -> web.Response:
 
 @CALLS.post(
     "/api/v1/auth/oidc/token",
-    "Finish a program's single sign-on",
+    "Finish single sign-on for a native client",
     {200: TokensView},
     access="public",
     body=ProgramCodeBody,
@@ -307,7 +315,7 @@ def _linking_session(context: RequestContext, provider: Provider) -> str:
         context.request.cookies.get(cookie_name(cookies.session_name, is_secure(context)), "")
     )
     if ticket is None or (ticket.provider_id, ticket.session_id) != (provider.id, held):
-        raise SsoError("the ticket for linking is not this browser's")
+        raise SsoError("the linking ticket belongs to a different browser")
     return ticket.session_id
 
 

@@ -94,7 +94,7 @@ def _check_type(token: str, *, strict: bool) -> None:
     """Check the type of a verified token. The standard only recommends `logout+jwt`, so an untyped token passes unless `strict`."""
     kind = str(jwt.get_unverified_header(token).get("typ", "jwt")).lower().removeprefix("application/")
     if kind != "logout+jwt" and (strict or kind != "jwt"):
-        raise SsoError("wrong in the token: typ")
+        raise SsoError("invalid token claim: typ")
 
 
 def _command(provider_id: str, said: Json) -> ProviderLogOut:
@@ -107,7 +107,7 @@ def _command(provider_id: str, said: Json) -> ProviderLogOut:
         or not token_id
         or not (subject or sid)
     ):
-        raise SsoError("it is no log-out token")
+        raise SsoError("the token is not a logout token")
     return ProviderLogOut(provider_id, subject, sid, s256(f"{provider_id} {token_id}"))
 
 

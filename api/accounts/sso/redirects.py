@@ -107,4 +107,4 @@ def provider_error(context: RequestContext) -> str:
         return ""
     description = context.request.query.get("error_description", "")[:MAX_LOGGED_CHARACTERS]
     words = " ".join(f"{context.query['error']} {description}".split())
-    return "the provider has refused: " + "".join(filter(str.isprintable, words))
+    return "the provider returned an error: " + "".join(filter(str.isprintable, words))

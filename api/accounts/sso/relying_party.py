@@ -131,7 +131,7 @@ class RelyingParty:
             found.userinfo_endpoint or found.issuer,
         ):
             if not ENDPOINT.fullmatch(url) or not url.startswith(schemes):
-                raise SsoError(f"its endpoint is no https address: {url}")
+                raise SsoError(f"its endpoint is not an https URL: {url}")
         return found
 
     async def exchange(
@@ -162,7 +162,7 @@ class RelyingParty:
             return {}
         found = await self._fetch(url, Json, {"Authorization": f"Bearer {grant.access_token}"})
         if found.get("sub") != subject:
-            raise SsoError("userinfo is of another subject")
+            raise SsoError("the userinfo response has a different subject")
         return found
 
     async def verify(self, provider: Provider, token: str, *, is_id_token: bool) -> Json:
@@ -176,7 +176,7 @@ class RelyingParty:
                 known.keys_at_ms = self._now_ms()
                 claims = _signed(token, known.keys)
         if claims is None:
-            raise SsoError("no key of the provider has signed the token")
+            raise SsoError("the token is not signed by any of the provider's keys")
         _check(claims, provider, self._now_ms() / 1000, must_expire=is_id_token)
         return claims
 
@@ -207,7 +207,7 @@ class RelyingParty:
                 async for piece in answer.content.iter_any():
                     body += piece
                     if len(body) > MAX_ANSWER_BYTES:
-                        raise SsoError(f"{url}: the answer is too large")
+                        raise SsoError(f"{url}: the response is too large")
             if answer.status != 200:
                 raise _failure_of(answer.status)(
                     f"{url}: status {answer.status} {_oauth_error(body)}".strip()
@@ -276,5 +276,5 @@ def _check(claims: Json, provider: Provider, now: float, *, must_expire: bool) -
     }
     if not all(right.values()):
         raise SsoError(
-            "wrong in the token: " + ", ".join(name for name, is_right in right.items() if not is_right)
+            "invalid token claim: " + ", ".join(name for name, is_right in right.items() if not is_right)
         )

@@ -30,10 +30,12 @@ from deskraft.wire.sso import LinkView, SsoAccountView, SsoTestView
 
 
 class SsoTestBody(Body, frozen=True, omit_defaults=True):
-    """Empty for the page. A program says where the browser comes back to."""
+    """Empty for the page. A native client sets where the browser returns to."""
 
-    port: Annotated[int, Meta(ge=0, le=65535, description="Where it listens on 127.0.0.1.")] = 0
-    state: Annotated[str, Meta(max_length=128, description="Comes back beside `code`.")] = ""
+    port: Annotated[
+        int, Meta(ge=0, le=65535, description="The port that the client listens on at 127.0.0.1.")
+    ] = 0
+    state: Annotated[str, Meta(max_length=128, description="Returned together with `code`.")] = ""
 
 
 class SsoTestCodeBody(Body, frozen=True):
@@ -47,7 +49,7 @@ CALLS = Routes()
 
 @CALLS.post(
     "/api/v1/admin/sso/providers/{provider}/test",
-    "Begin a test log-in",
+    "Start a test log-in",
     {200: LinkView},
     body=SsoTestBody,
     body_optional=True,

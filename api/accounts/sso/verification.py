@@ -80,24 +80,24 @@ def claims_from(services: Services, provider: Provider, received: Received) -> C
 def reason_of(error: Exception) -> str:
     """One short line for the node's log or an administrator."""
     if isinstance(error, TimeoutError):
-        return "no answer in time"
+        return "the request timed out"
     return (str(error) or type(error).__name__)[:MAX_LOGGED_CHARACTERS]
 
 
 async def _exchange(services: Services, provider: Provider, flow: Flow, answer: Mapping[str, str]) -> Grant:
     party = services.features[RelyingParty]
     if (flow.provider_id, flow.issuer) != (provider.id, provider.issuer):
-        raise SsoError("the flow was begun with another provider")
+        raise SsoError("the flow was started with a different provider")
     if flow.state in services.replica.state.sso.used:
-        raise SsoError("the flow was used before")
+        raise SsoError("the flow has already been used")
     if "error" in answer or "code" not in answer:
-        raise SsoError(f"the provider has refused: {answer.get('error')}")
+        raise SsoError(f"the provider returned an error: {answer.get('error')}")
     promised = (await party.metadata(provider)).authorization_response_iss_parameter_supported
     if answer.get("iss", None if promised else provider.issuer) != provider.issuer:
-        raise SsoError("the answer is not from that issuer")  # RFC 9207
+        raise SsoError("the response came from a different issuer")  # RFC 9207
     secret = b"" if provider.secret is None else unseal(services.secret, provider.secret, provider.issuer)
     if secret is None:
-        raise SsoError("the secret file does not open the client secret: enter it again")
+        raise SsoError("the secret file cannot decrypt the client secret: enter it again")
     return await party.exchange(
         provider, secret.decode(errors="replace"), answer["code"], flow.verifier, flow.redirect_uri
     )
@@ -116,7 +116,7 @@ async def _verify(services: Services, provider: Provider, flow: Flow, grant: Gra
 
 def _check_flow(token: Json, flow: Flow, *, strict: bool) -> None:
     if not identifier(token, "sub") or token.get("nonce") != flow.nonce:
-        raise SsoError("wrong in the token: nonce or sub")
+        raise SsoError("invalid token claim: nonce or sub")
     at, began = token.get("auth_time"), (flow.ends_at_ms - FLOW_MS) / 1000
     if not at and strict:
         raise SsoError("the token lacks auth_time, which strict_sso requires")

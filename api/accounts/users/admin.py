@@ -230,7 +230,7 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     """
     spaces = [each.space_id for each in body.policies]
     if len(set(spaces)) < len(spaces):
-        raise Refusal("invalid-body", errors=[("/policies", "a space is named more than once")])
+        raise Refusal("invalid-body", errors=[("/policies", "contains the same space twice")])
     policies = tuple(
         OwnPolicy(each.space_id, narrow_policy(each.policy, f"/policies/{number}/policy"))
         for number, each in enumerate(body.policies)
@@ -244,7 +244,10 @@ def _cells(barred: BarredBody) -> tuple[int, int]:
     first = int(barred.starts_at.timestamp()) // CELL_SECONDS
     last = -(-int(barred.ends_at.timestamp()) // CELL_SECONDS)
     if not 0 <= first < last or barred.ends_at.year > LAST_YEAR:
-        raise Refusal("invalid-body", errors=[("/barred/ends_at", "is not after starts_at, or too far away")])
+        raise Refusal(
+            "invalid-body",
+            errors=[("/barred/ends_at", "must be after starts_at and not too far in the future")],
+        )
     return first, last
 
 

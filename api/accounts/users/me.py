@@ -84,7 +84,7 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
     new_hash = ""
     if user is not None:
         if body.new_password == body.old_password:
-            reason = "must be another one than before"
+            reason = "must differ from the current password"
             raise Refusal("weak-password", f"The password {reason}.", errors=[("/new_password", reason)])
         passwords, source = context.services.passwords, Source(True, user.id)
         words = names_here(context, context.services.replica.state)

@@ -50,9 +50,7 @@ def invitations_of(
     for number, body in enumerate(bodies):
         invitee = Invitee(body.user_id or "", tidy_name(body.name or ""), (body.email or "").strip())
         key = invitee.user_id, invitee.email.lower(), "" if invitee.email else invitee.name
-        mistake = _mistake(invitee, organiser_id) or (
-            ("", "is listed more than once") if key in seen else None
-        )
+        mistake = _mistake(invitee, organiser_id) or (("", "is listed twice") if key in seen else None)
         if mistake is not None:
             errors.append((f"/attendees/{number}{mistake[0]}", mistake[1]))
         seen.add(key)

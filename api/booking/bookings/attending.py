@@ -40,7 +40,7 @@ async def merged_page(
     if last_meeting:
         created, _, booking_id = last_meeting.partition(SEPARATOR)
         if not (created.isascii() and created.isdigit() and len(created) <= 16):
-            raise parameter_refusal("cursor", "is not one that this call has given")
+            raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
         meetings = [each for each in meetings if _age(each) < (int(created), booking_id)]
     own, own_next = ([], None) if own_cursor == _OWN_END else await own_page(limit, own_cursor or None)
     newest = sorted(own + meetings[:limit], key=_age, reverse=True)[:limit]

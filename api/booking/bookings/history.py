@@ -58,7 +58,7 @@ class Listing(Generic[T]):
                 return position, at
             if item_id in ids:
                 return self._position(at := ids.index(item_id)), at
-        raise parameter_refusal("cursor", "is not one that this call has given")
+        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
 
     async def page(
         self,

@@ -94,13 +94,18 @@ def parse_start(starts_at: datetime | None, day: str | None, at: str | None, poi
     """The start that a body names. Raises `Refusal` for errors that do not depend on the space."""
     if starts_at is not None:
         if day is not None or at is not None:
-            raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "stands beside date and time")])
+            raise Refusal(
+                "invalid-body", errors=[(f"{pointer}/starts_at", "cannot be combined with `date` and `time`")]
+            )
         try:
             return StartTime(cell_of_instant(starts_at), pointer)
         except Refusal as refusal:
             raise _with_error_pointer(refusal, pointer) from None
     if day is None or at is None:
-        raise Refusal("invalid-body", errors=[(f"{pointer}/starts_at", "or date and time are missing")])
+        raise Refusal(
+            "invalid-body",
+            errors=[(f"{pointer}/starts_at", "either `starts_at`, or `date` and `time`, is required")],
+        )
     return StartTime(parse_local_time(day, at, pointer), pointer)
 
 

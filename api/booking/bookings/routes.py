@@ -107,7 +107,7 @@ def check_participants(context: RequestContext, body: ForWhomBody) -> Invitation
     """Check for whom a booking is, and return the invitations of its attendees. Raises `Refusal`."""
     guest = _guest_name(body)
     if guest and body.user_id is not None:
-        raise Refusal("invalid-body", errors=[("/guest", "stands beside user_id")])
+        raise Refusal("invalid-body", errors=[("/guest", "cannot be combined with `user_id`")])
     if not body.attendees:
         return None
     organiser_id = "" if guest else body.user_id or context.identity().user_id
@@ -151,7 +151,7 @@ async def give_back(context: RequestContext, body: Body, booking_id: str, reason
         session_id=identity.session_id,
     )
     if outcome.code == "booking-changed":
-        raise Refusal("revision-changed", "The booking has changed meanwhile.")
+        raise Refusal("revision-changed", "The booking was changed by another request.")
     if not outcome.ok:
         raise refusal_of(context, outcome)
     return booking_answer(context, outcome)

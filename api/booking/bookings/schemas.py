@@ -15,7 +15,9 @@ from deskraft.wire.fields import Instant
 class ReasonBody(Body, frozen=True, omit_defaults=True):
     """An optional reason."""
 
-    reason: Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="For the history.")] = ""
+    reason: Annotated[
+        str, Meta(max_length=MAX_REASON_CHARS, description="Recorded in the booking's history.")
+    ] = ""
 
 
 class NoteBody(Body, frozen=True, omit_defaults=True):
@@ -32,7 +34,7 @@ class NoteBody(Body, frozen=True, omit_defaults=True):
 
 
 class GuestBody(Body, frozen=True):
-    """Somebody without an account."""
+    """A guest without an account."""
 
     name: Annotated[str, Meta(max_length=MAX_GUEST_CHARS, pattern=r"\S", examples=["Vera Orlova"])]
 
@@ -64,7 +66,9 @@ class ForWhomBody(Body, frozen=True, omit_defaults=True, kw_only=True):
     subject: Subject = ""
     here: Annotated[
         bool,
-        Meta(description="You are at the seat: the first slot may have begun, and you are then checked in."),
+        Meta(
+            description="You are at the seat: the first slot may already have started, and you are then checked in."
+        ),
     ] = False
     attendees: Attendees = ()
     language: GuestLanguage = "en"

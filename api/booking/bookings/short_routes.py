@@ -93,11 +93,11 @@ def _parse_date_and_time(body: BookBody) -> tuple[date, time]:
     """The local date and time; midnight for a part of the day. Raises `Refusal` for errors that do not depend on the space."""
     if body.part is None:
         if body.time is None:
-            raise Refusal("invalid-body", errors=[("/time", "or part is missing")])
+            raise Refusal("invalid-body", errors=[("/time", "either `time` or `part` is required")])
         return parse_local_time(body.date, body.time)
     for name in ("time", "slots"):
         if name in body.sent:
-            raise Refusal("invalid-body", errors=[(f"/{name}", "stands beside part")])
+            raise Refusal("invalid-body", errors=[(f"/{name}", "cannot be combined with `part`")])
     return parse_local_time(body.date, "00:00")
 
 
@@ -126,9 +126,7 @@ def _seat_of(state: State, space: Space, typed: str, user_id: str) -> str:
     """The id of the seat that the text means; the text itself if there is none. Raises `Refusal` if there are several."""
     matches = _seats(state, space, typed, user_id)
     if len(matches) > 1:
-        raise Refusal(
-            "invalid-body", errors=[("/seat", f"can mean several seats: {', '.join(matches[:10])}")]
-        )
+        raise Refusal("invalid-body", errors=[("/seat", f"matches several seats: {', '.join(matches[:10])}")])
     return matches[0] if matches else typed
 
 

@@ -21,7 +21,7 @@ def stored_amount(unit: Unit, amount: float) -> int:
             raise ValueError("must be a whole number of days")
         return int(amount)
     if abs(amount * 60 - round(amount * 60)) > _ROUNDING_MINUTES:
-        raise ValueError("must be hours that come to whole minutes, such as 1.5")
+        raise ValueError("must be hours that convert to whole minutes, such as 1.5")
     return round(amount * 60)
 
 

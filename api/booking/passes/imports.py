@@ -114,7 +114,7 @@ def _plan(state: State, rows: list[Row]) -> tuple[list[Adjustment], Ledger]:
 def _holder(state: State, groups: NameIndex, row: Row) -> tuple[str, str]:
     login, group = row.get("login"), row.get("group")
     if bool(login) == bool(group):
-        raise row.error("login", "one-holder", "a row needs a login or a group, and not both")
+        raise row.error("login", "one-holder", "a row needs either a login or a group, but not both")
     if group:
         if (group_id := groups.find(group)) is None:
             raise row.error(
@@ -126,7 +126,7 @@ def _holder(state: State, groups: NameIndex, row: Row) -> tuple[str, str]:
     except Refusal:
         user = None
     if user is None:
-        raise row.error("login", "unknown-holder", f"nobody has the login {shortened(login)}")
+        raise row.error("login", "unknown-holder", f"no user has the login {shortened(login)}")
     return user.id, ""
 
 

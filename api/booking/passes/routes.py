@@ -84,20 +84,20 @@ def _parse_slots(text: str) -> int:
 
 
 _HOLDER = (
-    id_parameter("user_id", "Of this person, with their groups."),
-    id_parameter("group_id", "Of this group."),
+    id_parameter("user_id", "Only this user's passes, including those of their groups."),
+    id_parameter("group_id", "Only this group's passes."),
 )
 _PLACE = (
     id_parameter("seat_id", "The seat.", required=True),
     Parameter("starts_at", "The start.", {"type": "string", "format": "date-time"}, _parse_start, True),
     Parameter(
         "slots",
-        "How many. Left out: 1, or the length of `booking_id`.",
+        "The number of slots. Defaults to 1, or to the length of `booking_id`.",
         {"type": "integer", "minimum": 1},
         _parse_slots,
     ),
     id_parameter("user_id", "For this person, for staff and their deputies."),
-    id_parameter("booking_id", "As the new place of this booking."),
+    id_parameter("booking_id", "Price it as a move of this booking."),
 )
 
 CALLS = Routes()
@@ -139,7 +139,7 @@ async def cost(context: RequestContext, _: None) -> web.Response:
     if not any(seat.id == seat_id for seat in seats_shown(state, space, actor.id)):
         raise Refusal("unknown-seat")
     if slots * space.slot_cells > MAX_BOOKING_CELLS:
-        raise parameter_refusal("slots", "is more than one booking can have")
+        raise parameter_refusal("slots", "exceeds the maximum length of a booking")
     if not (acts_for(state, actor, user_id) or acts_as_staff(state, actor, space.id)):
         raise Refusal("forbidden")
     if leaving is None and user_id not in state.accounts.users:
@@ -240,7 +240,7 @@ async def ledger(context: RequestContext, _: None) -> web.Response:
 
 def _adjustment(context: RequestContext, body: GrantBody) -> Adjustment:
     if (body.user_id is None) == (body.group_id is None):
-        raise Refusal("invalid-body", errors=[("/user_id", "or group_id must be given, but not both")])
+        raise Refusal("invalid-body", errors=[("/user_id", "give exactly one of `user_id` and `group_id`")])
     try:
         amount = stored_amount(body.unit, body.amount)
     except ValueError as error:
@@ -273,7 +273,7 @@ async def _state_for_staff(context: RequestContext) -> State:
 def _holder(context: RequestContext) -> tuple[str, str] | None:
     holder = context.query.get("user_id", ""), context.query.get("group_id", "")
     if all(holder):
-        raise parameter_refusal("group_id", "stands beside user_id")
+        raise parameter_refusal("group_id", "cannot be combined with `user_id`")
     return holder if any(holder) else None
 
 

@@ -57,7 +57,7 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
         raise Refusal("unknown-space")
     if space_id is None and by in ("seat", "zone"):
         raise parameter_refusal(
-            "space_id", "is needed for seats and zones: others have some of the same name"
+            "space_id", "is required for seats and zones, because their names are unique only within a space"
         )
     spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
     rooms = query.get("kind") == "room"

@@ -66,7 +66,7 @@ def _parse_space(text: str) -> str:
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:
     """`share` is booked time over open time, by today's hours and seats, so it can exceed 1. Hours are wall-clock hours. By `group`,
-    a user in two groups counts in both, and the empty key is everybody without one. Seats are read one after another, so the
+    a user in two groups counts in both, and the empty key is all users without one. Seats are read one after another, so the
     report is not a snapshot of one instant.
     """
     query = context.query
@@ -76,14 +76,14 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     if days < 1:
         raise parameter_refusal("to", "must not be before `from`")
     if days > MAX_REPORT_DAYS:
-        raise parameter_refusal("to", f"may be {MAX_REPORT_DAYS} days from `from` at most")
+        raise parameter_refusal("to", f"must be at most {MAX_REPORT_DAYS} days after `from`")
     await require_admin(context)
     state, archive = context.services.replica.state, context.services.replica.archive
     context.index = context.services.replica.applied_index
     spaces = _chosen(state, query.get("space_id"), by)
     seat_days = days * sum(len(list(state.occupancy.seat_ids(space.id))) for space in spaces)
     if seat_days > MAX_REPORT_SEAT_DAYS:
-        detail = f"{seat_days} seats times days; {MAX_REPORT_SEAT_DAYS} are the limit. Ask for fewer days or one space."
+        detail = f"The report covers {seat_days} seat-days; the limit is {MAX_REPORT_SEAT_DAYS}. Request fewer days or one space."
         raise Refusal("report-too-large", detail, members={"limit": MAX_REPORT_SEAT_DAYS})
     with context.services.concurrency.report():
         hourly = by in ("hour", "weekday-hour")
@@ -141,7 +141,9 @@ async def _group_rows(
 def _chosen(state: State, space_id: str | None, by: str) -> list[Space]:
     if space_id is None:
         if by != "space":
-            raise parameter_refusal("space_id", "is needed unless `by` is `space`: zones differ")
+            raise parameter_refusal(
+                "space_id", "is required unless `by` is `space`, because time zones differ between spaces"
+            )
         return list(state.spaces.by_id.values())
     space = state.spaces.by_id.get(space_id)
     if space is None:

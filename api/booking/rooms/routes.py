@@ -60,12 +60,12 @@ async def decline(context: RequestContext, body: EmptyBody) -> web.Response:
     return booking_answer(context, await submit(context, DeclineMeeting(booking_id), body))
 
 
-@CALLS.get("/api/v1/invitees", "Find members to invite", {200: PeopleView}, query=(SEARCH,))
+@CALLS.get("/api/v1/invitees", "Find users to invite", {200: PeopleView}, query=(SEARCH,))
 async def find_invitees(context: RequestContext, _: None) -> web.Response:
     """At most ten, of those whom the caller can already see.
 
     These are people who share their location with the caller, deputies either way, followers, and people from the caller's meetings.
-    An exact login finds anybody only where anybody may register, which reveals the same. Staff finds everybody.
+    An exact login finds any user only if registration is open, which reveals the same. Staff can find all users.
     """
     identity = context.identity()
     state = await context.read_state()

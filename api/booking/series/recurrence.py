@@ -58,7 +58,7 @@ def parse_rule(text: str) -> Rule:
     for piece in text.upper().removeprefix("RRULE:").split(";"):
         name, _, value = piece.partition("=")
         if not value or name in parts:
-            raise _bad(f"{piece[:40]!r} is not a part of a rule, or stands there twice")
+            raise _bad(f"{piece[:40]!r} is not a valid rule part, or is listed twice")
         parts[name] = value
     unknown = [name for name in parts if name not in _PARTS]
     if unknown:
@@ -67,7 +67,7 @@ def parse_rule(text: str) -> Rule:
     if frequency not in _FREQUENCIES or parts.get("WKST", "MO") != "MO":
         raise _bad("must be FREQ=DAILY, WEEKLY or MONTHLY, with weeks that begin on Monday")
     if ("COUNT" in parts) == ("UNTIL" in parts):
-        raise _bad("must end by COUNT or by UNTIL, and not by both")
+        raise _bad("must have exactly one of COUNT and UNTIL")
     until_day, until_instant = _until(parts["UNTIL"]) if "UNTIL" in parts else (None, None)
     return Rule(
         _FREQUENCIES[frequency],
@@ -126,17 +126,17 @@ def occurrences(rule: Rule, space: Space, first: date, at: time) -> Occurrences:
         if rule.until_day is not None and day > rule.until_day:
             break
         if day.year > LAST_YEAR:
-            raise _bad(f"goes beyond the year {LAST_YEAR}")
+            raise _bad(f"must not extend beyond the year {LAST_YEAR}")
         cell = cell_on(space, day, at)
         if cell is None:
             passed_over.append(day)
             if len(passed_over) > MAX_PASSED_OVER:
-                raise _bad("names too many days that have no such time")
+                raise _bad("includes too many days on which that time does not exist")
             continue
         if rule.until_instant is not None and cell * CELL_SECONDS > rule.until_instant.timestamp():
             break
         if len(cells) == MAX_SERIES_BOOKINGS:
-            raise _bad(f"names more than {MAX_SERIES_BOOKINGS} days")
+            raise _bad(f"includes more than {MAX_SERIES_BOOKINGS} days")
         cells.append(cell)
         if len(cells) == rule.times:
             break

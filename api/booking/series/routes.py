@@ -167,10 +167,14 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
     start_cell = local = None
     if body.starts_at is not None:
         if body.date is not None or body.time is not None:
-            raise Refusal("invalid-body", errors=[("/starts_at", "stands beside date and time")])
+            raise Refusal(
+                "invalid-body", errors=[("/starts_at", "cannot be combined with `date` and `time`")]
+            )
         start_cell = cell_of_instant(body.starts_at)
     elif body.date is None or body.time is None:
-        raise Refusal("invalid-body", errors=[("/starts_at", "or date and time are missing")])
+        raise Refusal(
+            "invalid-body", errors=[("/starts_at", "either `starts_at`, or `date` and `time`, is required")]
+        )
     else:
         local = parse_local_time(body.date, body.time)
     found = Occurrences((), ())
@@ -186,9 +190,9 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
             return None
         found = occurrences(rule, space, *(local or _local(space, start_cell or 0)))
         if not found.cells:
-            raise Refusal("invalid-body", errors=[("/rrule", "names no day")])
+            raise Refusal("invalid-body", errors=[("/rrule", "matches no dates")])
         if len(body.attendees) > (most := MAX_INVITED_AT_ONCE // len(found.cells)):
-            reason = f"may be {most} in a series of {len(found.cells)} days"
+            reason = f"must have at most {most} attendees in a series of {len(found.cells)} days"
             raise Refusal("invalid-body", errors=[("/attendees", reason)])
         commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
         series_id = uuid7(context.services.replica.now_ms())
@@ -338,7 +342,7 @@ def _given_up(context: RequestContext, outcome: Outcome) -> web.Response:
 async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
     series_id = context.request.match_info["series_id"]
     if body.seat_id is None and body.time is None and body.slots is None:
-        raise Refusal("invalid-body", errors=[("", "says nothing that would change")])
+        raise Refusal("invalid-body", errors=[("", "contains no changes")])
     at = None if body.time is None else parse_time(body.time)
     if body.time is not None and at is None:
         raise Refusal(
@@ -358,7 +362,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         bookings = filter(None, map(state.bookings.by_id.get, series.booking_ids))
         left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
         if not left:
-            raise Refusal("booking-completed", "Nothing of the series is still to come.")
+            raise Refusal("booking-completed", "The series has no upcoming bookings.")
         return MoveSeries(series_id, tuple(_move_of(state, each, body, at) for each in left))
 
     try:
@@ -368,7 +372,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         if refusal.code != "series-not-found" or not replica.state.archive.mark.rows:
             raise
         await visible_series(replica, context.user_of(replica.state, context.identity()), series_id)
-        raise Refusal("booking-completed", "Nothing of the series is still to come.") from None
+        raise Refusal("booking-completed", "The series has no upcoming bookings.") from None
     if not outcome.ok:
         raise refusal_of(context, outcome)
     assert isinstance(outcome.result, BasketResult)

@@ -23,7 +23,7 @@ class ReplaceBody(Body, frozen=True):
     """The disk to revoke; the body is optional."""
 
     incarnation: Annotated[
-        Name | None, Meta(description="Nothing is done when the member has another disk by now.")
+        Name | None, Meta(description="The request has no effect if the member already has a different disk.")
     ] = None
 
 
@@ -34,6 +34,6 @@ class TransferBody(Body, frozen=True):
 
 
 class UpgradeBody(Body, frozen=True):
-    """Whether to hold the cluster at its version, whatever programs its members run."""
+    """Whether to hold the cluster at its version, whatever releases its members run."""
 
     held: bool

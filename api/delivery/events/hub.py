@@ -132,14 +132,16 @@ class EventHub:
     def admit(self, user_id: str) -> None:
         """Raise `Refusal` if another stream of this user would exceed a limit; "" is an anonymous user."""
         if self._closed or self._replica.stopping:
-            raise Refusal("unavailable", "This node is stopping. Ask another.")
+            raise Refusal("unavailable", "This node is stopping. Try another node.")
         mine = self._by_user.get(user_id, {})
         bound = (self.limit_per_user or MAX_STREAMS_PER_USER) if user_id else self.limit // 2
         if len(mine) >= bound:
             for stream in [each for each in mine if each.transport.is_closing()]:
                 self._forget(stream)
         if len(self._by_user.get(user_id, ())) >= bound or len(self._open) >= self.limit:
-            raise Refusal("overloaded", "Too many streams are open here. Close one, or ask another node.")
+            raise Refusal(
+                "overloaded", "Too many streams are open on this node. Close one, or try another node."
+            )
 
     async def body(self, stream: Stream, first: bytes) -> AsyncIterator[bytes]:
         """The body of an answer: `first`, then whatever the hub writes, until the stream ends."""

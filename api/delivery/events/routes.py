@@ -56,7 +56,7 @@ def _words(name: str) -> Parameter:
     def parse(text: str) -> tuple[str, ...]:
         words = tuple(dict.fromkeys(text.split(",")))
         if not all(words) or len(words) > MAX_FILTER_WORDS or len(text) > MAX_FILTER_CHARACTERS:
-            raise parameter_refusal(name, f"must be 1 to {MAX_FILTER_WORDS} words with commas between them")
+            raise parameter_refusal(name, f"must be 1 to {MAX_FILTER_WORDS} comma-separated values")
         return tuple(sorted(words))
 
     if name == "space":

@@ -90,7 +90,7 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
         target = target_of(body.endpoint)
         refuse_literal(target, AllowedHosts.of(services.config.outbox.webhook_allow))
         if target.url.scheme != "https":
-            errors.append(("/endpoint", "has to begin with https://"))
+            errors.append(("/endpoint", "must start with https://"))
     except BadUrlError as error:
         errors.append(("/endpoint", str(error)))
     if not _is(body.p256dh, is_point):

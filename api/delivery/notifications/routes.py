@@ -65,10 +65,10 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     are not mailed. Codes are limited per user, mailbox and network; case, dots and `+` suffixes do not distinguish mailboxes.
     """
     if body.address is not None and not is_address(body.address):
-        raise Refusal("invalid-body", errors=[("/address", "is not an address that mail can be sent to")])
+        raise Refusal("invalid-body", errors=[("/address", "is not a valid email address")])
     wanted = ALL_KINDS if body.kinds is None else tuple(body.kinds)
     if len(set(wanted)) != len(wanted):
-        raise Refusal("invalid-body", errors=[("/kinds", "names one of them more than once")])
+        raise Refusal("invalid-body", errors=[("/kinds", "contains duplicates")])
     address, network = body.address or "", context.services.throttle.name_of_client(context.client.address)
     month = month_at(context.services.replica.now_ms()) if body.monthly_report else 0
     kinds = tuple(each for each in ALL_KINDS if each in wanted)
@@ -94,7 +94,7 @@ async def confirm_address(context: RequestContext, body: CodeBody) -> web.Respon
     user = context.user_of(state, identity)
     settings = state.notifications.settings.get(user.id)
     if settings is None or not settings.address:
-        raise Refusal("not-found", "You have given no address.")
+        raise Refusal("not-found", "You have not set an email address.")
     if not context.services.address_codes.confirms(body.code, user.id, settings.address):
         raise Refusal("wrong-code")
     return _answer(context, await submit(context, ConfirmAddress(settings.address), body))
@@ -115,7 +115,7 @@ def _with_end(context: RequestContext, refusal: Refusal, command: SetNotificatio
     until = instant_of_ms(found.until_ms).text
     headers = {"Retry-After": str(math.ceil((found.until_ms - now_ms) / 1000))}
     return Refusal(
-        refusal.code, f"A code can be mailed from {until} on.", members={"until": until}, headers=headers
+        refusal.code, f"The next code can be sent at {until}.", members={"until": until}, headers=headers
     )
 
 

@@ -120,7 +120,7 @@ async def letters(context: RequestContext, _: None) -> web.Response:
     if "cursor" in context.query:
         given = place_from(context.query["cursor"])
         if given is None:
-            raise parameter_refusal("cursor", "is not one that this call has given")
+            raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
         after = given
     limit = context.query.get("limit", DEFAULT_LIMIT)
     rows = [row for place, row in sorted(state.outbox.dead_letters[found.id].items()) if place > after]

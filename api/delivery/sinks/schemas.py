@@ -30,7 +30,7 @@ EventType = Annotated[
     Meta(
         max_length=64,
         pattern=r"^deskraft\.[a-z]+(-[a-z]+)*(\.[a-z]+(-[a-z]+)*)*$",
-        description="A type of event, or the beginning of several up to a dot.",
+        description="An event type, or a prefix of types that ends before a dot.",
         examples=["deskraft.booking", "deskraft.booking.confirmed"],
     ),
 ]
@@ -53,10 +53,10 @@ class NewWebhookBody(Body, frozen=True, omit_defaults=True):
     chat: Annotated[
         Literal["slack", "mattermost", "teams", "telegram"] | None,
         Meta(
-            description="Send lines of text to an incoming webhook of this chat, instead of events. They name nobody."
+            description="Send lines of text to an incoming webhook of this chat, instead of events. They contain no names."
         ),
     ] = None
-    language: Annotated[Literal["en", "ru"], Meta(description="Of the lines for a chat.")] = "en"
+    language: Annotated[Literal["en", "ru"], Meta(description="The language of chat messages.")] = "en"
 
 
 class WebhookChangeBody(Body, frozen=True, omit_defaults=True):
@@ -67,7 +67,8 @@ class WebhookChangeBody(Body, frozen=True, omit_defaults=True):
     types: EventTypes | UnsetType = UNSET
     space_ids: SpaceIds | UnsetType = UNSET
     state: Annotated[
-        Literal["active", "paused"] | UnsetType, Meta(description="`active` also ends `disabled`.")
+        Literal["active", "paused"] | UnsetType,
+        Meta(description="`active` also re-enables a `disabled` webhook."),
     ] = UNSET
 
 

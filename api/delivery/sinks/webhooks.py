@@ -138,7 +138,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
     command: Command
     if body.state is not UNSET:
         if body != WebhookChangeBody(state=body.state):
-            raise Refusal("invalid-body", errors=[("/state", "stands alone")])
+            raise Refusal("invalid-body", errors=[("/state", "cannot be combined with other fields")])
         command = SetSink(sink.id, body.state)
     else:
         # A client may send back the masked URL that it has read.

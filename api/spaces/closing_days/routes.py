@@ -35,7 +35,7 @@ from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
 from deskraft.wire.spaces import SpaceChangeView
 from deskraft.wire.tables import HolidaysView, HolidayView, ImportView
 
-_UNKNOWN = "or its region has no holidays that are known here"
+_UNKNOWN = "has no known holidays, or its region has none"
 _COUNTRY_CHARACTERS = 2
 _REGION_CHARACTERS = 50
 
@@ -53,7 +53,7 @@ def _parse_country(text: str) -> str:
 
 def _parse_region(text: str) -> str:
     if len(text) > _REGION_CHARACTERS:
-        raise parameter_refusal("region", "is not one of that country")
+        raise parameter_refusal("region", "is not a region of that country")
     return text
 
 
@@ -80,7 +80,7 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     """
     await require_admin(context)
     if (body.csv is None and body.file is None) == (body.country is None):
-        raise Refusal("invalid-body", errors=[("/csv", "or a file, or a country is needed, and only one")])
+        raise Refusal("invalid-body", errors=[("/csv", "give exactly one of `csv`, `file` and `country`")])
     if body.country is None:
         return await _close_by_table(context, body)
     if body.year is None:
@@ -97,7 +97,7 @@ def _with_holidays(days: HolidayYear, now_cell: int) -> Change:
         fresh = rules_with_holidays(days, rules, local_date(space, now_cell))
         special = sorted([*rules.special_days, *fresh], key=lambda each: each.first_day)
         if len(special) > MAX_SPECIAL_DAYS:
-            detail = f"{MAX_SPECIAL_DAYS} stretches of dates can have hours of their own"
+            detail = f"at most {MAX_SPECIAL_DAYS} date ranges can have special hours"
             raise Refusal("invalid-body", errors=[("/year", detail)])
         return {}, replace(rules, special_days=tuple(special))
 
@@ -131,7 +131,7 @@ async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Re
     query=(
         Parameter(
             "country",
-            "ISO 3166-1, such as `RU`. Left out: the answer has the countries. Without a year: it has the regions of this one.",
+            "ISO 3166-1, such as `RU`. Omit it to list the countries. Without a year, the response lists this country's regions.",
             {"type": "string", "pattern": "^[A-Z]{2}$", "examples": ["RU"]},
             _parse_country,
         ),
@@ -147,7 +147,9 @@ async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Re
             {"type": "integer", "minimum": FIRST_YEAR, "maximum": LAST_YEAR},
             _parse_year,
         ),
-        choice("language", ("en", "ru"), "Of the names, where they are known in it; `en` when left out."),
+        choice(
+            "language", ("en", "ru"), "The language of the holiday names, where available. Defaults to `en`."
+        ),
     ),
     problems=("forbidden",),
 )

@@ -74,7 +74,7 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
             raise row.error("seat", "unknown-seat", f"there is no seat {shortened(row.get('seat'))}")
         user = directory.user(state, row.get("login"))
         if user is None:
-            raise row.error("login", "user-not-found", f"nobody has the login {shortened(row.get('login'))}")
+            raise row.error("login", "user-not-found", f"no user has the login {shortened(row.get('login'))}")
         begun = (
             each.first_day
             for each in state.assignments.reaching(space.id, seat_id, now_ms // CELL_MS)
@@ -132,7 +132,7 @@ def _released(row: Row) -> DayRanges:
     ranges: DayRanges = ()
     parts = list(filter(None, _SEPARATOR.split(row.get("released"))))
     if len(parts) > MAX_COMING_RELEASES:
-        raise row.error("released", "too-many-releases", f"there may be {MAX_COMING_RELEASES} ranges")
+        raise row.error("released", "too-many-releases", f"at most {MAX_COMING_RELEASES} ranges are allowed")
     for part in parts:
         first, _, last = part.partition("/")
         both: list[date] = list(filter(None, (parse_date(first), parse_date(last or first))))

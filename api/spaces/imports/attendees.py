@@ -60,7 +60,7 @@ def read(
         return None
     texts = _split(cell[:_MAX_CELL_CHARS])
     if len(texts) > MAX_ATTENDEES or len(cell) > _MAX_CELL_CHARS:
-        detail = f"a booking may have {MAX_ATTENDEES} attendees"
+        detail = f"a booking can have at most {MAX_ATTENDEES} attendees"
         raise row.error(COLUMN, "too-many-attendees", detail, str(MAX_ATTENDEES))
     found: dict[tuple[str, str, str], tuple[Invitee, bool]] = {}
     for text in texts:

@@ -70,7 +70,7 @@ def plan_bookings(
         if status is None:
             column = "status" if _word(row, "status") is None else "approval"
             raise row.error(
-                column, "unknown-status", "a status is empty or one of " + ", ".join(get_args(Status))
+                column, "unknown-status", "the status must be empty or one of " + ", ".join(get_args(Status))
             )
         if has_begun and take_past is not None:
             take_past(row, starts, ledger)
@@ -145,7 +145,7 @@ def owner_of(state: State, row: Row, directory: Directory) -> tuple[User | None,
     if login := row.get("login"):
         user = user_by_login(state, login)
         if user is None:
-            raise row.error("login", "user-not-found", f"nobody has the login {login[:100]}")
+            raise row.error("login", "user-not-found", f"no user has the login {login[:100]}")
         return user, ""
     who = row.get("who") or ("" if row.get("guest") else row.get("creator"))
     user = directory.user(state, who)
@@ -191,7 +191,7 @@ def _zone(row: Row) -> tzinfo:
         return zone_of(name)
     except UnknownZoneError:
         raise row.error(
-            "timezone", "unknown-zone", f"{name!r} is no time zone such as Europe/Moscow or UTC+3"
+            "timezone", "unknown-zone", f"{name!r} is not a time zone such as Europe/Moscow or UTC+3"
         ) from None
 
 
@@ -260,7 +260,7 @@ def _booking(
 
 def _slots(space: Space, row: Row, start_cell: int, end_cell: int) -> int:
     if end_cell <= start_cell:
-        raise row.error("ends", "ends-before-start", "it does not end after it starts")
+        raise row.error("ends", "ends-before-start", "the end must be after the start")
     slots, rest = divmod(end_cell - start_cell, space.slot_cells)
     if rest or slots > MAX_BOOKING_SLOTS:
         detail = f"it must last 1 to {MAX_BOOKING_SLOTS} whole slots of {space.slot_minutes} minutes"

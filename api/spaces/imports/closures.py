@@ -50,14 +50,14 @@ def plan_closures(
     for row in elsewhere:
         ledger.skip(row, "other-space")
     if elsewhere and not ledger.sent:
-        detail = f"the rows are for {elsewhere[0].get('space')}, and these are the days of {space.id}"
+        detail = f"the rows are for {elsewhere[0].get('space')}, but the import is for {space.id}"
         ledger.errors.append(elsewhere[0].error("space", "other-space", detail).view())
     return rules, ledger
 
 
 def _days(row: Row, rules: SpaceRules) -> DaysBody:
     if len(row.get("reason")) > MAX_REASON_CHARS:
-        detail = f"a reason may have {MAX_REASON_CHARS} characters"
+        detail = f"a reason can have at most {MAX_REASON_CHARS} characters"
         raise row.error("reason", "too-long-text", detail, str(MAX_REASON_CHARS))
     both = None if parse(row.get("first")) or row.get("last") else split_range(row.get("first"))
     if both:

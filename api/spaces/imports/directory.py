@@ -25,7 +25,7 @@ class Directory:
         name = self._space_id or row.get("space")
         space = self.space_named(state, name)
         if space is None:
-            detail = f"there is no space {name[:100]}" if name else "no space is named: choose one"
+            detail = f"there is no space {name[:100]}" if name else "no space is given: choose one"
             raise row.error("space", "unknown-space", detail, name)
         return space
 
@@ -55,7 +55,7 @@ class Directory:
         found = known[1].matches(name) or known[2].matches(name)
         if len(found) > 1:
             raise row.error(
-                "seat", "ambiguous-seat", f"{name} may be {' or '.join(found[:5])}: write the id", name
+                "seat", "ambiguous-seat", f"{name} is ambiguous ({' or '.join(found[:5])}): use the id", name
             )
         return next(iter(found), None)
 

@@ -81,7 +81,9 @@ async def export(context: RequestContext, _: None) -> web.Response:
         async for row in _ROWS[what](context, state, spaces):
             rows.append(row)
             if len(rows) > MAX_EXPORTED:
-                detail = f"More than {MAX_EXPORTED} rows. Ask for fewer: one space, or some days."
+                detail = (
+                    f"The export has more than {MAX_EXPORTED} rows. Limit it to one space or to fewer days."
+                )
                 raise Refusal("report-too-large", detail, members={"limit": MAX_EXPORTED})
         return await table_answer(context, what, COLUMNS[what], rows)
 

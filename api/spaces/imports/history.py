@@ -31,10 +31,10 @@ def past_booking(
     start_cell = cell_of(space, row, "starts", starts)
     end_cell = cell_of(space, row, "ends", end_of(row, starts))
     if end_cell <= start_cell:
-        raise row.error("ends", "ends-before-start", "it does not end after it starts")
+        raise row.error("ends", "ends-before-start", "the end must be after the start")
     if end_cell - start_cell > MAX_BOOKING_CELLS:
         days = str(MAX_BOOKING_CELLS // CELLS_PER_DAY)
-        raise row.error("ends", "booking-too-long", f"a booking may last {days} days: split it", days)
+        raise row.error("ends", "booking-too-long", f"a booking can last at most {days} days: split it", days)
     seat_id = directory.seat_id(state, space, row, row.get("seat"))
     if seat_id is None:
         raise row.error("seat", "unknown-seat", f"{space.id} has no seat {row.get('seat')[:100]}")

@@ -77,7 +77,7 @@ def _display_name(row: Row) -> str:
     parts = [whole] if whole and (last or first in whole) else [first, whole or last]
     name = tidy_name(" ".join(parts))
     if len(name) > MAX_DISPLAY_NAME_CHARS:
-        detail = f"a name may have {MAX_DISPLAY_NAME_CHARS} characters"
+        detail = f"a name can have at most {MAX_DISPLAY_NAME_CHARS} characters"
         raise row.error("display_name", "too-long-text", detail, str(MAX_DISPLAY_NAME_CHARS))
     return name
 

@@ -42,9 +42,12 @@ DateOrder = Annotated[
 GivenEncoding = Annotated[
     str, Meta(max_length=30, description="Such as `windows-1251`; detected when left out.")
 ]
-Sheet = Annotated[str, Meta(max_length=100, description="Of a workbook; by default the one that fits best.")]
+Sheet = Annotated[
+    str, Meta(max_length=100, description="The sheet of a workbook. Defaults to the best match.")
+]
 WithHistory = Annotated[
-    bool, Meta(description="Also import the bookings that have begun. Nobody is notified of those.")
+    bool,
+    Meta(description="Also import bookings that have already started. No notifications are sent for them."),
 ]
 OneSpace = Annotated[Name | None, Meta(description="The space to import into, whatever the table says.")]
 Country = Annotated[str, Meta(pattern="^[A-Z]{2}$", description="ISO 3166-1.", examples=["RU"])]
@@ -71,7 +74,7 @@ class ImportJobBody(Body, frozen=True, omit_defaults=True):
     """What a large file holds, and how to read it."""
 
     what: Literal["people", "seats", "bookings"]
-    size: Annotated[int, Meta(ge=1, le=2**53, description="Of the file, in bytes.")]
+    size: Annotated[int, Meta(ge=1, le=2**53, description="The size of the file, in bytes.")]
     dry_run: Annotated[bool, Meta(description="Stop after the validation; the job can be started then.")] = (
         False
     )
@@ -95,9 +98,9 @@ class BalancesBody(Body, frozen=True, omit_defaults=True):
 
 
 class FilePieceBody(Body, frozen=True):
-    """A piece of a file."""
+    """A chunk of a file."""
 
-    offset: Annotated[int, Meta(ge=0, le=2**53, description="Where it begins in the file, in bytes.")]
+    offset: Annotated[int, Meta(ge=0, le=2**53, description="The chunk's offset in the file, in bytes.")]
     data: Annotated[bytes, Meta(min_length=1, description="Up to 512 KiB, in base64.")]
 
 
@@ -108,7 +111,7 @@ class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
     country: Country | None = None
     region: Region = ""
     year: Year | None = None
-    language: Annotated[Language, Meta(description="Of the names of holidays.")] = "en"
+    language: Annotated[Language, Meta(description="The language of the holiday names.")] = "en"
     file: File | None = None
     columns: Columns = field(default_factory=dict)
     date_order: DateOrder = None
@@ -120,7 +123,7 @@ def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:
     """The table that a body has. Raises `Refusal` unless it has exactly one."""
     sources = [each for each in (body.file, body.csv) if isinstance(each, bytes | str)]
     if len(sources) != 1:
-        raise Refusal("invalid-body", errors=[("/csv", "or a file is needed, and not both")])
+        raise Refusal("invalid-body", errors=[("/csv", "give exactly one of `csv` and `file`")])
     return sources[0]
 
 

@@ -135,7 +135,7 @@ def _details(
     }
     for name, text in given.items():
         if len(text) > MAX_TITLE_CHARACTERS:
-            detail = f"a name may have {MAX_TITLE_CHARACTERS} characters"
+            detail = f"a name can have at most {MAX_TITLE_CHARACTERS} characters"
             raise row.error(name, "too-long-text", detail, str(MAX_TITLE_CHARACTERS))
     for name in given.keys() & {"zone", "floor"}:
         given[name] = spellings.setdefault(tuple(given[name].split()), given[name])
@@ -163,7 +163,7 @@ def _kind_and_capacity(row: Row, before: SeatDetails, ledger: Ledger) -> dict[st
     """Only the column `kind` makes a room: other programs give desks a capacity too."""
     kind = _KINDS.get(row.get("kind").lower()) if "kind" in row.cells else before.kind
     if kind is None:
-        raise row.error("kind", "invalid-body", "the kind is desk or room")
+        raise row.error("kind", "invalid-body", "the kind must be desk or room")
     capacity = _number(row, "capacity") or 0 if "capacity" in row.cells else before.capacity
     if kind and not capacity:
         raise row.error("capacity", "missing-value", "a room needs a capacity")
@@ -180,7 +180,7 @@ def _number(row: Row, name: str) -> int | None:
         return empty
     found = _WHOLE_NUMBER.fullmatch(row.get(name))
     if found is None or (number := int("".join(found[1].split()))) > most:
-        raise row.error(name, "invalid-number", f"{name} is a whole number from 0 to {most}")
+        raise row.error(name, "invalid-number", f"{name} must be a whole number from 0 to {most}")
     return number
 
 
@@ -193,7 +193,7 @@ def _attributes(row: Row, ledger: Ledger) -> tuple[str, ...]:
             if attribute is not None:
                 found.add(attribute)
                 continue
-            detail = f"{word[:100]!r} is none of the attributes " + ", ".join(get_args(Attribute))
+            detail = f"{word[:100]!r} is not one of the attributes " + ", ".join(get_args(Attribute))
             if row.table.heading("attributes").lower() == "attributes":
                 raise row.error("attributes", "unknown-attribute", detail, word)
             ledger.warn(row, "attributes", "unknown-attribute", detail, word)

@@ -47,11 +47,11 @@ def cleaned(data: bytes) -> Picture:
         elif data[:4] == b"RIFF" and data[8:12] == b"WEBP":
             picture = _webp(data)
         else:
-            raise NotAPictureError("is no PNG, JPEG or WebP")
+            raise NotAPictureError("is not a PNG, JPEG or WebP image")
     except (IndexError, StopIteration):
-        raise NotAPictureError("is cut short or damaged") from None
+        raise NotAPictureError("is truncated or damaged") from None
     if not all(0 < side <= MAX_LARGE_PICTURE_PIXELS for side in (picture.width, picture.height)):
-        raise NotAPictureError(f"has a side of no or more than {MAX_LARGE_PICTURE_PIXELS} pixels")
+        raise NotAPictureError(f"must be 1 to {MAX_LARGE_PICTURE_PIXELS} pixels on each side")
     return picture
 
 

@@ -57,7 +57,7 @@ class PictureBody(Body, frozen=True, kw_only=True):
 
 
 class PicturePartBody(Body, frozen=True):
-    """A piece of an image file."""
+    """A chunk of an image file."""
 
     content: Annotated[
         bytes,

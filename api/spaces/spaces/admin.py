@@ -435,7 +435,7 @@ def _sound_zone(name: str, pointer: str) -> str:
         zone_of(name)
     except UnknownZoneError:
         raise Refusal(
-            "invalid-body", errors=[(pointer, "is no IANA time zone such as Europe/Moscow")]
+            "invalid-body", errors=[(pointer, "is not an IANA time zone such as Europe/Moscow")]
         ) from None
     return name
 

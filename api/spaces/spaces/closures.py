@@ -75,7 +75,7 @@ def closing_of(
         renamed += [each for each in open_then if not _same_clocks(space.timezone, zone_after, each)]
     closing = without(opened, without(left, renamed))
     if len(closing) > MAX_CLOSING_RANGES:
-        raise Refusal("change-too-wide", "It closes too many stretches of time at once.")
+        raise Refusal("change-too-wide", "The change closes too many time ranges at once.")
     return tuple(closing), until_cell
 
 

@@ -46,7 +46,9 @@ async def change_seats(context: RequestContext, body: SeatChangesBody) -> web.Re
     Only seats in the space's `deletable_seats` can be deleted.
     """
     if not (body.add or body.change or body.delete):
-        raise Refusal("invalid-body", errors=[("/add", "or change or delete is missing")])
+        raise Refusal(
+            "invalid-body", errors=[("/add", "at least one of `add`, `change` and `delete` is required")]
+        )
     for number, each in enumerate(body.sent.get("change", ())):
         for name in sorted(each.keys() & {"outages", *ConsentBody.__struct_fields__}):
             raise Refusal("invalid-body", errors=[(f"/change/{number}/{name}", "is not allowed here")])
@@ -70,7 +72,7 @@ def _changes(body: SeatChangesBody, state: State, space: Space, revision: str) -
         if seat_id is None:
             raise Refusal("not-found", f"There is no seat {typed}.")
         if seat_id in ids:
-            raise Refusal("invalid-body", errors=[(pointer, "stands there more than once")])
+            raise Refusal("invalid-body", errors=[(pointer, "is listed twice")])
         ids[seat_id] = None
     deleted = tuple(ids)[len(body.change) :]
     changed = tuple(

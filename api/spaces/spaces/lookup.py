@@ -36,12 +36,12 @@ def named_seats(
         where = pointer.format(number)
         if body.id is not UNSET:
             if body.id in given:
-                raise Refusal("invalid-body", errors=[(f"{where}/id", "stands there more than once")])
+                raise Refusal("invalid-body", errors=[(f"{where}/id", "is listed twice")])
             given.add(body.id)
             continue
         label = " ".join((body.label or "").split())
         if not label:
-            raise Refusal("invalid-body", errors=[(f"{where}/id", "or label is missing")])
+            raise Refusal("invalid-body", errors=[(f"{where}/id", "either `id` or `label` is required")])
         if name_key(label) in names:
             raise Refusal("seat-exists", f"There would be two seats called {label}.")
         names.add(name_key(label))

@@ -139,7 +139,9 @@ def _room_policy(body: PolicyBody, rules: SpaceRules) -> Policy | None:
     if policy.one_seat_everywhere:
         raise _wrong("/room_policy/one_seat_everywhere", "is for desks only")
     if policy.passes_required:
-        raise _wrong("/room_policy/passes_required", "is set in policy or for a zone, and covers rooms too")
+        raise _wrong(
+            "/room_policy/passes_required", "must be set in `policy` or for a zone, which also covers rooms"
+        )
     return None if policy == NO_POLICY else policy
 
 
@@ -148,11 +150,14 @@ def _seat_fields(bodies: list[SeatFieldBody]) -> tuple[SeatField, ...]:
     for number, body in enumerate(bodies):
         pointer = f"/seat_fields/{number}"
         if body.id in get_args(Attribute) or any(body.id == other.id for other in fields):
-            raise _wrong(f"{pointer}/id", "is that of an attribute, or stands there more than once")
+            raise _wrong(f"{pointer}/id", "is the name of an attribute, or is listed twice")
         if body.unit and body.kind != "number":
             raise _wrong(f"{pointer}/unit", "is for numbers only")
         if bool(body.options) != (body.kind == "choice") or len(set(body.options)) < len(body.options):
-            raise _wrong(f"{pointer}/options", "are for a choice only, which needs some, each once")
+            raise _wrong(
+                f"{pointer}/options",
+                "must be unique, are required for a choice, and are not allowed for other kinds",
+            )
         fields.append(SeatField(body.id, body.name, body.kind, body.unit, body.options))
     return tuple(fields)
 
@@ -166,7 +171,7 @@ def _values(
     for name, value in given.items():
         pointer = f"/fields/{name.replace('~', '~0').replace('/', '~1')}"
         if name not in fields:
-            raise _wrong(pointer, "is no field of the seats of this space")
+            raise _wrong(pointer, "is not a seat field of this space")
         if value is None or value is False:
             values.pop(name, None)
         elif is_of(fields[name], value):
@@ -182,12 +187,12 @@ def _parts(bodies: list[DayPartBody]) -> tuple[DayPart, ...]:
     parts: list[DayPart] = []
     for number, body in enumerate(bodies):
         if body.name == WHOLE_DAY or any(body.name == other.name for other in parts):
-            reason = "means the whole day" if body.name == WHOLE_DAY else "stands there more than once"
+            reason = "is reserved for the whole day" if body.name == WHOLE_DAY else "is listed twice"
             raise _wrong(f"/day_parts/{number}/name", reason)
         starts = _minutes(body.starts, f"/day_parts/{number}/starts")
         ends = _minutes(body.ends, f"/day_parts/{number}/ends")
         if ends <= starts:
-            raise _wrong(f"/day_parts/{number}/ends", "is not after starts")
+            raise _wrong(f"/day_parts/{number}/ends", "must be after `starts`")
         parts.append(DayPart(body.name, starts, ends))
     return tuple(parts)
 
@@ -195,7 +200,7 @@ def _parts(bodies: list[DayPartBody]) -> tuple[DayPart, ...]:
 def _group_policies(bodies: list[GroupPolicyBody]) -> tuple[GroupPolicy, ...]:
     for number, body in enumerate(bodies):
         if any(body.group == other.group for other in bodies[:number]):
-            raise _wrong(f"/group_policies/{number}/group", "stands there more than once")
+            raise _wrong(f"/group_policies/{number}/group", "is listed twice")
     return tuple(
         GroupPolicy(body.group, narrow_policy(body.policy, f"/group_policies/{number}/policy"))
         for number, body in enumerate(bodies)
@@ -206,17 +211,18 @@ def narrow_policy(body: PolicyBody, pointer: str) -> Policy:
     """The policy of a group or a person in a space."""
     policy: Policy = _replaced(NO_POLICY, body)
     if policy.one_seat_everywhere:
-        raise _wrong(f"{pointer}/one_seat_everywhere", "is for everybody in the space alike")
+        raise _wrong(f"{pointer}/one_seat_everywhere", "can only be set for the whole space")
     return policy
 
 
 def _zones(bodies: list[ZoneRulesBody]) -> tuple[ZoneRules, ...]:
     for number, body in enumerate(bodies):
         if any(body.zone == other.zone for other in bodies[:number]):
-            raise _wrong(f"/zone_rules/{number}/zone", "stands there more than once")
+            raise _wrong(f"/zone_rules/{number}/zone", "is listed twice")
         if not (body.groups or body.approval_minutes or body.passes_required):
             raise _wrong(
-                f"/zone_rules/{number}/groups", "are missing, and so are approval_minutes and passes_required"
+                f"/zone_rules/{number}/groups",
+                "at least one of `groups`, `approval_minutes` and `passes_required` is required",
             )
     return tuple(
         ZoneRules(
@@ -236,13 +242,13 @@ def rules_with_days(body: DaysBody, rules: SpaceRules) -> SpaceRules:
     first = _ordinal(body.first, "/first")
     last = first if body.last is None else _ordinal(body.last, "/last")
     if last < first:
-        raise _wrong("/last", "is before first")
+        raise _wrong("/last", "must not be before `first`")
     if last - first >= MAX_SPECIAL_LENGTH_DAYS:
-        raise _wrong("/last", f"is more than {MAX_SPECIAL_LENGTH_DAYS} days from first")
+        raise _wrong("/last", f"must be at most {MAX_SPECIAL_LENGTH_DAYS} days after `first`")
     if (body.opens is None) != (body.closes is None):
         raise _wrong("/opens" if body.opens is None else "/closes", "is missing")
     if body.usual and body.opens is not None:
-        raise _wrong("/opens", "stands beside usual")
+        raise _wrong("/opens", "cannot be combined with `usual`")
     kept: list[SpecialDays] = []
     for days in rules.special_days:
         if days.first_day < first:
@@ -254,7 +260,9 @@ def rules_with_days(body: DaysBody, rules: SpaceRules) -> SpaceRules:
         hours = CLOSED if closed else _hours(body.opens or "", body.closes or "", "")
         kept.append(SpecialDays(first, last, hours, body.reason))
     if len(kept) > MAX_SPECIAL_DAYS:
-        raise _wrong("/first", f"{MAX_SPECIAL_DAYS} stretches of dates have hours of their own already")
+        raise _wrong(
+            "/first", f"{MAX_SPECIAL_DAYS} date ranges already have special hours, which is the limit"
+        )
     special = tuple(sorted(kept, key=lambda days: days.first_day))
     return msgspec.structs.replace(rules, special_days=special)
 
@@ -274,7 +282,7 @@ def _with_kind(details: SeatDetails, body: NewSeatBody | SeatChangeBody) -> Seat
     room = bool(details.kind) if body.kind is msgspec.UNSET else body.kind == "room"
     capacity = details.capacity * room if body.capacity is msgspec.UNSET else body.capacity or 0
     if room and not capacity:
-        raise _wrong("/capacity", "is missing: a room needs one")
+        raise _wrong("/capacity", "is required for a room")
     if not room and capacity > 1:
         raise _wrong("/capacity", 'is for rooms only: set kind to "room"')
     return msgspec.structs.replace(details, kind="room" if room else "", capacity=capacity * room)
@@ -305,7 +313,7 @@ def _outages(bodies: list[OutageBody]) -> tuple[Outage, ...]:
     for number, body in enumerate(bodies):
         start, end = _seconds(body.starts_at, number, "starts_at"), _seconds(body.ends_at, number, "ends_at")
         if end <= start:
-            raise _wrong(f"/outages/{number}/ends_at", "is not after starts_at")
+            raise _wrong(f"/outages/{number}/ends_at", "must be after `starts_at`")
         outage = Outage(start // CELL_SECONDS, -(-end // CELL_SECONDS), body.reason)
         if any(outage.start_cell < each.end_cell and each.start_cell < outage.end_cell for each in found):
             raise _wrong(f"/outages/{number}", "overlaps another one")
@@ -331,7 +339,7 @@ def _day_of_week(body: WeekBody, name: str, before: Hours) -> Hours:
 def _hours(opens_text: str, closes_text: str, pointer: str) -> Hours:
     opens, closes = _minutes(opens_text, pointer + "/opens"), _minutes(closes_text, pointer + "/closes")
     if closes <= opens:
-        raise _wrong(pointer + "/closes", "is not after opens")
+        raise _wrong(pointer + "/closes", "must be after `opens`")
     return Hours(opens, closes)
 
 

@@ -42,7 +42,7 @@ def _parse_attributes(text: str) -> tuple[Attribute, ...]:
     found = tuple(each for each in ATTRIBUTES if each in asked)
     if len(found) != len(asked):
         raise parameter_refusal(
-            "attributes", "must be some of " + ", ".join(ATTRIBUTES) + ", with commas between"
+            "attributes", "must be one or more of " + ", ".join(ATTRIBUTES) + ", separated by commas"
         )
     return found
 
@@ -56,13 +56,13 @@ def _parse_zone(text: str) -> str:
 def _parse_conditions(text: str) -> tuple[str, ...]:
     asked = tuple(text.split(","))
     if len(asked) > MAX_CONDITIONS:
-        raise parameter_refusal("fields", f"names more than {MAX_CONDITIONS} conditions")
+        raise parameter_refusal("fields", f"must have at most {MAX_CONDITIONS} conditions")
     return asked
 
 
 WITH_ATTRIBUTES = Parameter(
     "attributes",
-    "Only seats that have all of these: " + ", ".join(ATTRIBUTES) + ", with commas between.",
+    "Only seats that have all of these: " + ", ".join(ATTRIBUTES) + ", separated by commas.",
     {"type": "string", "examples": ["monitor,quiet"]},
     _parse_attributes,
 )

@@ -49,7 +49,7 @@ ReleaseMinutes = Annotated[
         ge=0,
         le=MAX_POLICY,
         multiple_of=5,
-        description="How long before a booking's start the zone opens to everybody; 0: never.",
+        description="How long before a booking's start the zone opens to all users; 0: never.",
     ),
 ]
 PolicyNumber = Annotated[int, Meta(ge=0, le=MAX_POLICY, description="0: no such limit.")]
@@ -173,7 +173,8 @@ class ZoneRulesBody(Body, frozen=True, omit_defaults=True):
 
     zone: Title
     groups: Annotated[
-        tuple[GroupId, ...], Meta(max_length=MAX_GROUPS, description="None: it is for everybody.")
+        tuple[GroupId, ...],
+        Meta(max_length=MAX_GROUPS, description="If empty, the zone is open to all users."),
     ]
     release_minutes: ReleaseMinutes = 0
     hidden: bool = False
@@ -232,9 +233,7 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     group_policies: Annotated[list[GroupPolicyBody], Meta(max_length=MAX_GROUPS)] | UnsetType = UNSET
     day_parts: Annotated[list[DayPartBody], Meta(max_length=MAX_DAY_PARTS)] | UnsetType = UNSET
     seat_fields: Annotated[list[SeatFieldBody], Meta(max_length=MAX_SEAT_FIELDS)] | UnsetType = UNSET
-    anonymous: Annotated[bool, Meta(description="Nobody but staff is shown who sits here.")] | UnsetType = (
-        UNSET
-    )
+    anonymous: Annotated[bool, Meta(description="Only staff can see who sits here.")] | UnsetType = UNSET
     keep_history_months: (
         Annotated[
             int,

@@ -40,7 +40,7 @@ def conditions_of(rules: SpaceRules | None, asked: Iterable[str]) -> tuple[Condi
 def _condition_of(fields: dict[str, SeatField], text: str) -> Condition:
     parts = _CONDITION.fullmatch(text)
     if parts is None:
-        raise NoSuchConditionError(f"{text!r} is no condition such as screen>=27")
+        raise NoSuchConditionError(f"{text!r} is not a condition such as screen>=27")
     name, sign, given = parts.groups()
     field = fields.get(name)
     if field is None:
@@ -48,7 +48,7 @@ def _condition_of(fields: dict[str, SeatField], text: str) -> Condition:
         raise NoSuchConditionError(f"the seats of the space have no {name!r}; its fields: {known}")
     if field.kind == "flag":
         if sign is not None:
-            raise NoSuchConditionError(f"{name!r} stands alone: a seat has it or not")
+            raise NoSuchConditionError(f"{name!r} takes no value: it is a yes/no field")
         return Condition(name, "is", True)
     if sign is None or (field.kind == "choice" and sign != "="):
         signs = "= and one of its options" if field.kind == "choice" else "=, >= or <= and a number"

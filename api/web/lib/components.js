@@ -1,4 +1,4 @@
-// Small pieces that several screens are made of: states as chips, cards, named fields, and what stands there
+// Small pieces that several screens are made of: states as chips, cards, named fields, and what is shown
 // while nothing is known yet or when it cannot be read.
 
 import { el } from "./dom.js";

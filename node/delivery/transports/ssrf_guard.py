@@ -211,7 +211,9 @@ def target_of(text: str) -> Target:
     if scheme.lower() not in HTTP_PORTS or not separator or not authority:
         raise BadUrlError("neither http:// nor https:// with a host")
     if "@" in authority:
-        raise BadUrlError("has a name or a password in it; receivers know us by the signature")
+        raise BadUrlError(
+            "must not contain a user name or password; receivers authenticate events by their signature"
+        )
     if "#" in text:
         raise BadUrlError("has a fragment, which is never sent")
     if not _AUTHORITY.fullmatch(authority):
@@ -227,7 +229,7 @@ def target_of(text: str) -> Target:
     if plain is None:
         raise BadUrlError("its host is neither a name nor a plain address")
     if port is None or not 1 <= port <= 65535:
-        raise BadUrlError("has no sound port")
+        raise BadUrlError("has an invalid port")
     return Target(url, plain, port)
 
 

@@ -47,7 +47,7 @@ def _install(stage: Stage) -> None:
 
 
 def _secure(stage: Stage) -> None:
-    expect(stage.play().count("took up secret") == 6, "not every member took up both steps")
+    expect(stage.play().count("applied secret") == 6, "not every member took up both steps")
     stage.hosts.shell(3, "test ! -s /etc/deskraft/environment")
 
 

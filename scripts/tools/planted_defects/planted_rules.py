@@ -68,7 +68,7 @@ RULES: list[Control] = [
         "`Occupancy.claim`",
         "it never sees that a cell is taken",
         InWorld(kinds.calm, worlds.blind_occupancy),
-        "overlap|two bookings of one seat" + kinds.HISTORY,
+        "overlap" + kinds.HISTORY,
     ),
     Control(
         "midnight-lost",

@@ -19,7 +19,7 @@ def _sample(story: Any, view: Any) -> str:
 
 def _readers(story: Any) -> str:
     if story.public is not None and story.public.type == story.type:
-        return "everybody" + (", `by_user_id` to administrators only" if "by_user_id" in story.data else "")
+        return "all users" + (", `by_user_id` to administrators only" if "by_user_id" in story.data else "")
     readers = (
         "administrators" + ", staff of the space" * bool(story.desks) + " and the user" * bool(story.users)
     )

@@ -42,7 +42,8 @@ SNAPSHOT_ENTRIES = 500  # so that members also read what the other program has w
 FIRST_LOG_INS_SECONDS = 60.0  # on a slow machine: each takes a password hash
 AFTER_SECONDS = 0.5  # each step is watched for so long after its end
 RISE_SECONDS = 20.0
-REFUSED = "works by version"  # by a member whose program is too old
+# Printed by a member whose release is too old; the first form by releases up to 0.3.0.
+REFUSED = ("the cluster works by version", "the cluster runs version")
 
 
 @dataclass(frozen=True)
@@ -121,14 +122,16 @@ class Drill:
         async def risen() -> bool:
             return {said.version for said in (await self.cluster.statuses()).values()} == {newest}
 
-        await self.cluster.wait_until(risen, RISE_SECONDS, f"the cluster does not work by version {newest}")
-        self.steps.append(Step(f"the cluster works by version {newest}", began, time.monotonic()))
+        await self.cluster.wait_until(risen, RISE_SECONDS, f"the cluster does not run version {newest}")
+        self.steps.append(Step(f"the cluster runs version {newest}", began, time.monotonic()))
         node = next(iter(self.cluster))
         await node.terminate()
         node.program = self.older
         node.start()
         status = await node.wait_for_exit()
-        assert status == 1 and REFUSED in node.tail(), f"the old program goes on\n{node.tail()}"
+        assert status == 1 and any(text in node.tail() for text in REFUSED), (
+            f"the old release keeps running\n{node.tail()}"
+        )
         node.program = NODE_COMMAND
         node.start()
         await self.cluster.wait_until_ready([node], indexed=True)

@@ -44,7 +44,7 @@ class BookingCheckedIn(Record, frozen=True, tag="booking-checked-in"):
 
 
 class BookingReleased(Record, frozen=True, tag="booking-released"):
-    """A booking was released because nobody checked in. The seat is free again."""
+    """A booking was released because there was no check-in. The seat is free again."""
 
     booking: Booking
     at_ms: int

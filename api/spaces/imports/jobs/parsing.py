@@ -61,7 +61,7 @@ async def parse(
         async with asyncio.timeout(MAX_PARSING_SECONDS):
             return await talk
     except (OSError, DecodeError) as error:  # a timeout too
-        detail = "The file could not be read with the node's time and memory. Split it, or save it as CSV."
+        detail = "The file could not be read within the node's time and memory limits. Split it, or save it as CSV."
         raise Refusal("internal", detail) from error
     finally:
         process.kill()

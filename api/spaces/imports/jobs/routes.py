@@ -40,7 +40,7 @@ async def create_job(context: RequestContext, body: ImportJobBody) -> web.Respon
 
 @CALLS.put(
     JOB + "/file",
-    "Send the next piece of an import job's file",
+    "Upload the next chunk of an import job's file",
     {200: ImportJobView},
     body=FilePieceBody,
     max_body_bytes=MAX_PIECE_BODY_BYTES,
@@ -50,7 +50,7 @@ async def create_job(context: RequestContext, body: ImportJobBody) -> web.Respon
     example={"offset": 0, "data": "bG9naW4KYWRhCg=="},
 )
 async def send_piece(context: RequestContext, body: FilePieceBody) -> web.Response:
-    """Send the pieces in order; repeating one is harmless. The job starts with the last."""
+    """Send the chunks in order; repeating one is harmless. The job starts with the last."""
     job = _job(context, await _caller(context))
     job.receive(body.offset, body.data)
     return json_answer(job.view(), context.index)
@@ -79,7 +79,7 @@ async def start_job(context: RequestContext, _: EmptyBody) -> web.Response:
     return json_answer(job.view(), context.index)
 
 
-@CALLS.delete(JOB, "Stop and forget an import job", {204: None}, problems=_PROBLEMS, keyed=False)
+@CALLS.delete(JOB, "Stop and delete an import job", {204: None}, problems=_PROBLEMS, keyed=False)
 async def delete_job(context: RequestContext, _: None) -> web.Response:
     """What it has imported stays."""
     context.services.features[ImportJobs].forget(_job(context, await _caller(context)))

@@ -92,7 +92,9 @@ class Job:
             megabytes = str(MAX_JOB_FILE_BYTES // 2**20)
             self._refuse(
                 worker.Unreadable(
-                    LineView(1, "file-too-large", f"a file may have {megabytes} MiB: split it", megabytes),
+                    LineView(
+                        1, "file-too-large", f"a file can be at most {megabytes} MiB: split it", megabytes
+                    ),
                     None,
                 )
             )
@@ -118,7 +120,7 @@ class Job:
             )
         if offset + len(data) > self._total:
             raise Refusal(
-                "invalid-body", errors=[("/data", f"goes beyond the file's size of {self._total} bytes")]
+                "invalid-body", errors=[("/data", f"exceeds the file's size of {self._total} bytes")]
             )
         self._pieces.append(data)
         self._done += len(data)
@@ -199,7 +201,7 @@ class Job:
         await review.finish()
         if review.errors and self._added + self._changed:
             first = first_lines(review.errors)[0]
-            detail = f"After a change by somebody else, line {first.line} is refused: {first.detail}."
+            detail = f"After a concurrent change, line {first.line} was rejected: {first.detail}."
             raise Refusal("import-refused", detail)
         if review.errors or self._dry_run:
             return "refused" if review.errors else "checked", review.preview(rows, reading)

@@ -162,7 +162,7 @@ def _groups(rows: Iterator[Row], key: Callable[[Row], str]) -> Iterable[list[Row
         group = groups.setdefault(key(row), [])
         group.append(row)
         if len(group) > MAX_IMPORTED:
-            detail = f"one space or person may have {MAX_IMPORTED} rows"
+            detail = f"one space or person can have at most {MAX_IMPORTED} rows"
             raise LineError(row.line, "too-many-rows-of-one", detail, str(MAX_IMPORTED))
     return groups.values()
 

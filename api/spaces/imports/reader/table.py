@@ -220,7 +220,7 @@ class Table:
                 return LineError(line, "extra-cell", detail, text, f"#{at}")
         for name, text in cells.items():
             if INVISIBLE.search(text):
-                detail = "there are control characters or bidirectional overrides"
+                detail = "the cell contains control characters or bidirectional overrides"
                 return LineError(line, "invisible", detail, "", self.heading(name))
             if text.startswith("#") and name not in _FREE_TEXT and _SPREADSHEET_ERROR.fullmatch(text):
                 detail = f"the cell has the spreadsheet error {shortened(text)} instead of a value"
@@ -249,7 +249,9 @@ def open_table(
 def too_many_rows(line: int, max_rows: int) -> LineError:
     """The error for a table that is too long."""
     advice = "send it as an import job" if max_rows == MAX_IMPORTED else "split it"
-    return LineError(line, "too-many-rows", f"a table may have {max_rows} rows: {advice}", str(max_rows))
+    return LineError(
+        line, "too-many-rows", f"a table can have at most {max_rows} rows: {advice}", str(max_rows)
+    )
 
 
 def tidy(text: str) -> str:

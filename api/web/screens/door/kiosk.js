@@ -1,7 +1,7 @@
 // The screen at the door: a space, or one seat, as it is now, until when, and what comes next. It needs no
 // log-in but the key in its address, which staff gives and takes back.
 //
-// It stands there for months with nobody to touch it. So it reads anew with every event, and at each new
+// It runs unattended for months. So it reads anew with every event, and at each new
 // minute, by which days end and begin; it asks another member when its own is gone (lib/api.js); and what it
 // shows while nobody answers says since when it is so.
 

@@ -1,6 +1,6 @@
 // One seat, for whoever stands before it: the QR code on it leads here. Says how it is now and offers what
 // fits: saying that one is there, having it for an hour, or its day. A printed code proves nothing about who
-// stands there, so all of that needs a log-in.
+// scans it, so all of that needs a log-in.
 //
 // An address with a date and a time has made the choice already: the booking screen goes on with it.
 

@@ -74,18 +74,18 @@ def audit(subject: str, limit: int, cursor: str, file: Path | None, after: int |
     """
     if file is not None:
         if subject or cursor:
-            raise click.UsageError("--export takes everything: leave out --subject and --cursor")
+            raise click.UsageError("--export cannot be combined with --subject or --cursor")
         _export_audit(file, after or 0)
         return
     if after is not None:
-        raise click.UsageError("--after goes with --export")
+        raise click.UsageError("--after requires --export")
     page: AuditPage = context.run(
         lambda client: client.people.audit_page(limit=limit, subject=subject, cursor=cursor), hints.advise
     )
-    table = render.table("At (UTC)", "Who", "What", "Whom or what", "Detail", "Change")
+    table = render.table("At (UTC)", "Who", "What", "Subject", "Detail", "Change")
     for each in page.items:
         who, whom = each.actor_login or each.actor, each.subject_login or each.subject
         table.add_row(render.utc(each.at), who, each.what, whom, each.detail, each.id)
     forgotten = f"{page.forgotten} records are no longer kept." if page.forgotten else ""
-    hint = forgotten if page.next is None else f"Go on with: deskraft audit --cursor {page.next}"
+    hint = forgotten if page.next is None else f"Continue with: deskraft audit --cursor {page.next}"
     context.show(page, table, hint=hint)

@@ -117,9 +117,9 @@ def colleagues(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
 
     found = context.run(work)
     mine = ", ".join(render.person(each) for each in found.colleagues) or "nobody"
-    lines = [f"You are told when they book: {mine}"]
+    lines = [f"You are notified when they book: {mine}"]
     if found.followers:
-        lines.append(f"Told when you book: {', '.join(render.person(each) for each in found.followers)}")
+        lines.append(f"Notified when you book: {', '.join(render.person(each) for each in found.followers)}")
     context.show(found, *lines)
 
 
@@ -135,7 +135,7 @@ def _changed(before: list[PersonView], add: tuple[str, ...], remove: tuple[str, 
 def visibility(shown_to: str | None) -> None:
     """Show or change who sees where you sit.
 
-    Nobody does but staff, until you show it to the people in your groups, or to everybody with an account.
+    Only staff do, until you show it to the people in your groups, or to all users.
 
     \b
     Examples:

@@ -27,7 +27,7 @@ def erase(yes: bool, sso: bool) -> None:
       deskraft erase
     """
     if not yes:
-        click.confirm("Delete your account for good?", abort=True, err=True)
+        click.confirm("Delete your account permanently?", abort=True, err=True)
     secret = "" if sso else context.password(confirm=False)
 
     async def work(client: Client) -> str:
@@ -44,7 +44,7 @@ def erase(yes: bool, sso: bool) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.writing
 def delete(who: str, yes: bool) -> None:
-    """Delete the account of WHO for good.
+    """Delete the account of WHO permanently.
 
     \b
     Example:

@@ -14,10 +14,12 @@ if TYPE_CHECKING:
 
 @click.command("name")
 @click.argument("name")
-@click.option("--of", "who", metavar="WHO", type=completion.USER, help="Of this user; for administrators.")
+@click.option(
+    "--of", "who", metavar="WHO", type=completion.USER, help="Set this user's name. For administrators."
+)
 @context.writing
 def set_name(name: str, who: str | None) -> None:
-    """Set the NAME that others see beside your login.
+    """Set the NAME that others see next to your login.
 
     An empty NAME removes it.
 
@@ -43,7 +45,7 @@ def set_name(name: str, who: str | None) -> None:
 @click.argument("search")
 @context.everywhere
 def people(search: str) -> None:
-    """Find members by name or login; for staff.
+    """Find users by name or login; for staff.
 
     \b
     Example:
@@ -53,4 +55,4 @@ def people(search: str) -> None:
     table = render.table("Login", "Name", "Id", whole="Id")
     for each in found:
         table.add_row(each.login, each.display_name or "", each.id)
-    context.show({"items": found}, table if found else "Nobody matches.")
+    context.show({"items": found}, table if found else "No users match.")

@@ -160,7 +160,7 @@ def policy(who: str | None) -> None:
 @click.argument("login")
 @context.writing
 def reset(login: str) -> None:
-    """Remove all factors of somebody else.
+    """Remove all factors of another user.
 
     For administrators. Make sure who is asking: afterwards the password alone opens the account.
 

@@ -57,7 +57,7 @@ def show(group_id: str) -> None:
     table = render.table("Login", "Id", whole="Id")
     for each in found.members:
         table.add_row(render.person(each), each.id)
-    context.show(found, f"{found.name} ({found.id})", table if found.members else "Nobody is in it.")
+    context.show(found, f"{found.name} ({found.id})", table if found.members else "The group is empty.")
 
 
 @group.command()
@@ -72,7 +72,7 @@ def create(group_id: str, name: str) -> None:
       deskraft group create founders "Founders"
     """
     made = context.run(lambda client: client.groups.create(group_id, name), hints.advise)
-    context.show(made, f"Made the group {name}.")
+    context.show(made, f"Created the group {name}.")
 
 
 @group.command()

@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from deskraft.client.models import AuthOptions, Settings
 
 _WHO = {
-    "open": "Everybody can register.",
+    "open": "Registration is open.",
     "invitation": "Only people with an invitation can register.",
     "domain": "Only people with a certain mail address can register.",
-    "closed": "Nobody can register.",
+    "closed": "Registration is closed.",
 }
 
 
@@ -128,7 +128,7 @@ def add(
     name: str,
     staff_of: tuple[str, ...],
 ) -> None:
-    """Invite somebody. Pass the printed link on, or have it mailed.
+    """Invite a person. Pass the printed link on, or have it mailed.
 
     \b
     Examples:

@@ -35,9 +35,11 @@ def security_log() -> None:
 
 
 @security_log.command()
-@click.option("--all", "everybody", is_flag=True, help="Everybody's records. For administrators.")
-@click.option("--user", "who", metavar="WHO", type=completion.USER, help="Those of WHO. For administrators.")
-@click.option("--address", default="", help="Those from an IP address. For administrators.")
+@click.option("--all", "everybody", is_flag=True, help="All users' records. For administrators.")
+@click.option(
+    "--user", "who", metavar="WHO", type=completion.USER, help="The records of WHO. For administrators."
+)
+@click.option("--address", default="", help="The records from an IP address. For administrators.")
 @click.option("--what", default="", help="Only this kind, such as log-in-failed.")
 @click.option("--limit", type=click.IntRange(1, 200), default=50, show_default=True)
 @click.option("--cursor", default="", help="The `next` cursor of the previous page.")
@@ -153,7 +155,8 @@ def verify(file: Path | None, kept: Path | None) -> None:
     verdict = checks.verify(records, receipts, datetime.now(UTC))
     message = verdict.problems[:MAX_PROBLEMS_SHOWN] or [f"{verdict.records} records are intact."]
     message += [
-        f"The receipt is older than all that is kept of the chain {each}." for each in verdict.unchecked
+        f"The receipt is older than the oldest retained record of the chain {each}."
+        for each in verdict.unchecked
     ]
     context.show(
         verdict,

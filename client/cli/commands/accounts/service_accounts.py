@@ -24,9 +24,9 @@ async def find_service(client: Client, who: str) -> ServiceAccountView:
 @click.group()
 @context.everywhere
 def service() -> None:
-    """Give programs accounts of their own.
+    """Manage accounts for scripts and integrations.
 
-    Nobody can log in as a service account, and its tokens do not end when a person leaves.
+    A service account cannot log in, and its tokens do not end when a person leaves.
 
     \b
     Examples:

@@ -89,7 +89,7 @@ def logout() -> None:
         return there_was_one
 
     there_was_one = context.run(work)
-    message = "Logged out." if there_was_one else "Nobody was logged in."
+    message = "Logged out." if there_was_one else "You were not logged in."
     context.show({"logged_out": there_was_one}, message)
 
 
@@ -107,7 +107,7 @@ def sessions(session_id: str | None, end_all: bool) -> None:
       deskraft sessions --end-all
     """
     if session_id and end_all:
-        raise click.UsageError("--end and --end-all do not go together")
+        raise click.UsageError("--end cannot be combined with --end-all")
     if end_all:
         context.run(lambda client: client.people.log_out_everywhere())
         context.show({"ended": "all"}, "Logged out everywhere.")

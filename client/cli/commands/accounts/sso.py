@@ -73,7 +73,7 @@ def links() -> None:
 
 @sso.command()
 @click.argument("provider")
-@click.option("--user", "who", metavar="WHO", help="Somebody else's account. For administrators.")
+@click.option("--user", "who", metavar="WHO", help="Another user's account. For administrators.")
 @context.writing
 def unlink(provider: str, who: str | None) -> None:
     """Unlink an account from a PROVIDER.
@@ -87,7 +87,7 @@ def unlink(provider: str, who: str | None) -> None:
         await client.unlink(provider, await client.people.find(who) if who else "")
 
     context.run(work)
-    context.show({"unlinked": provider}, f"Not linked to {provider} any more.")
+    context.show({"unlinked": provider}, f"No longer linked to {provider}.")
 
 
 for _command in (

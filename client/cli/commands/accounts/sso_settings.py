@@ -26,7 +26,7 @@ _OUTCOMES = {
     "lacks-group": "This person would be refused: the required group is missing.",
     "deactivated": "This person would be refused: another provider has deactivated the account.",
     "blocked": "This person would be refused: the account is blocked.",
-    "too-many-users": "This person would be refused: there is no room for another account.",
+    "too-many-users": "This person would be refused: the account limit has been reached.",
     "fails": "The log-in would fail.",
 }
 _NOTES = {
@@ -57,7 +57,7 @@ def show() -> None:
         found,
         providers if found.providers else "No identity providers.",
         f"Passwords work for: {', '.join(found.break_glass) or 'everybody'}",
-        waiting if found.applicants else "Nobody waits for approval.",
+        waiting if found.applicants else "No applicants are waiting for approval.",
     )
 
 
@@ -66,14 +66,16 @@ def show() -> None:
 @click.option(
     "--preset", metavar="NAME", help="The scopes and claims for entra, google, okta, keycloak or authentik."
 )
-@click.option("--name", help="On its button.")
+@click.option("--name", help="The label of its sign-in button.")
 @click.option("--issuer", metavar="URL", help="Exactly as in its discovery document.")
 @click.option("--client-id", help="From the provider.")
 @click.option("--secret-env", metavar="VARIABLE", help="The environment variable with the client secret.")
 @click.option("--scope", "scopes", multiple=True, help="Instead of openid, profile and email.")
 @click.option("--login-claim", help="Instead of preferred_username.")
 @click.option("--mail-claim", help="Instead of email.")
-@click.option("--verified-claim", help="Says that the address is verified, instead of email_verified.")
+@click.option(
+    "--verified-claim", help="The claim that marks the address as verified, instead of email_verified."
+)
 @click.option(
     "--trusted-domain",
     "trusted_domains",
@@ -204,7 +206,7 @@ def passwords(switch: str, logins: tuple[str, ...]) -> None:
     """
     if (switch == "off") != bool(logins):
         raise click.UsageError(
-            "say on, or off with --except LOGIN: somebody has to get in when the provider is down"
+            "give on, or off with --except LOGIN: an administrator must be able to log in when the provider is down"
         )
     context.run(lambda client: client.set_break_glass(logins))
     context.show({"break_glass": logins}, f"Passwords work for: {', '.join(logins) or 'everybody'}")

@@ -24,15 +24,17 @@ SCOPES = (
     "admin:cluster",
     "admin:backup",
 )
-_of_service = click.option("--service", metavar="LOGIN", help="Of this service account, for administrators.")
+_of_service = click.option(
+    "--service", metavar="LOGIN", help="Act on this service account's tokens. For administrators."
+)
 
 
 @click.group()
 @context.everywhere
 def token() -> None:
-    """Let programs act for you.
+    """Manage access tokens for scripts and integrations.
 
-    A program that has an access token can do what its scopes say, and no more than you. Commands take it from DESKRAFT_TOKEN.
+    A token can do what its scopes allow, and no more than you. Commands take it from DESKRAFT_TOKEN.
 
     \b
     Examples:

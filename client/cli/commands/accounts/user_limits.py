@@ -43,7 +43,7 @@ def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None)
         fresh = [] if as_others else [OwnPolicy(space_id, replace(known, **given))]
         return replace(before, policies=[*others, *fresh])
 
-    message = "the limits of others" if as_others else "limits of their own"
+    message = "the default limits" if as_others else "individual limits"
     _limit(who, change, f"{who} has {message} in {space_id}.")
 
 
@@ -86,5 +86,5 @@ def _instant(text: str | None) -> datetime:
     except ValueError:
         instant = datetime.min
     if instant.tzinfo is None:
-        raise click.UsageError(f"{text} is no time with an offset, such as 2026-12-01T09:00+03:00")
+        raise click.UsageError(f"{text} is not a time with an offset, such as 2026-12-01T09:00+03:00")
     return instant

@@ -267,7 +267,7 @@ def reset(who: str) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.writing
 def logout_all(tokens: bool, yes: bool) -> None:
-    """End everybody's sessions, except this one.
+    """End all users' sessions, except this one.
 
     \b
     Example:

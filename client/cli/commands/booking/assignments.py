@@ -59,9 +59,9 @@ def _weekdays(_context: click.Context, _parameter: click.Parameter, text: str) -
     "--weekdays", default="", metavar="mon,tue", callback=_weekdays, help="Only these; else every day."
 )
 @click.option(
-    "--if-affected", type=click.Choice(["keep", "cancel"]), help="What to do with bookings in the way."
+    "--if-affected", type=click.Choice(["keep", "cancel"]), help="What to do with conflicting bookings."
 )
-@click.option("--reason", default="", help="Why; everybody affected sees it.")
+@click.option("--reason", default="", help="The reason, shown to the people affected.")
 @context.writing
 def add(
     space_id: str,
@@ -168,7 +168,7 @@ def end(space_id: str, assignment_id: str, after: str | None) -> None:
 def release(first: str, last: str | None, space_id: str | None, assignment_id: str | None) -> None:
     """Give away days of your fixed desk.
 
-    The waitlist gets them first; then anybody can book them.
+    The waitlist gets them first; then any user can book them.
 
     \b
     Examples:

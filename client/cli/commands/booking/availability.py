@@ -58,7 +58,7 @@ def seats(
       deskraft seats --map --space hq --date 2026-12-01 --time 10:00
     """
     if clock is not None and not as_map:
-        raise click.UsageError("--time goes with --map")
+        raise click.UsageError("--time requires --map")
 
     attributes, fields = completion.parted(having)
 

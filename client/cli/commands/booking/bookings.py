@@ -147,7 +147,7 @@ async def _spaces(client: Client) -> dict[str, Space]:
     help="Book for this person. For staff, administrators and their deputies.",
 )
 @click.option(
-    "--guest", metavar="NAME", help="Book for somebody without an account. For staff and administrators."
+    "--guest", metavar="NAME", help="Book for a guest without an account. For staff and administrators."
 )
 @click.option("--note", metavar="TEXT", default="", help="Seen by the person and by staff.")
 @click.option("--subject", metavar="TEXT", default="", help="What it is for. Only you and attendees see it.")
@@ -189,11 +189,11 @@ def book(
       deskraft book A1 2026-12-01 10:00 --here
     """
     if login is not None and guest is not None:
-        raise click.UsageError("--for and --guest do not go together")
+        raise click.UsageError("--for cannot be combined with --guest")
     if (time is None) == (part is None):
         raise click.UsageError("give a TIME, or --part day")
     if (having or near) and seat != ANY:
-        raise click.UsageError(f"--{'with' if having else 'near'} goes with 'any' instead of a seat")
+        raise click.UsageError(f"--{'with' if having else 'near'} requires 'any' instead of a seat")
     attributes, fields = completion.parted(having)
     spaces: dict[str, Space] = {}
     given = {"--for": login, "--guest": guest, "--note": note, "--subject": subject}
@@ -349,7 +349,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
     help="The maximum number to show.",
 )
 @click.option("--all", "everything", is_flag=True, help="All of them.")
-@click.option("--of", "login", metavar="LOGIN", help="Show the bookings of somebody you can book for.")
+@click.option("--of", "login", metavar="LOGIN", help="Show the bookings of a user you can book for.")
 @context.everywhere
 def history(when: str | None, status: str | None, limit: int, everything: bool, login: str | None) -> None:
     """Show your bookings, newest first.

@@ -39,7 +39,7 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
       deskraft move 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --slots 6
     """
     if (date is None) != (time is None):
-        raise click.UsageError("--date and --time go together")
+        raise click.UsageError("--date and --time must be used together")
     if seat is None and date is None and slots is None:
         raise click.UsageError("nothing to change: give --seat, --date and --time, or --slots")
     spaces: dict[str, Space] = {}
@@ -57,7 +57,7 @@ def move(booking_id: str, seat: str | None, date: str | None, time: str | None, 
 
     def explain(refused: Refused) -> None:
         if refused.alternatives:
-            terminal.echo("You keep what you have. Free instead:", err=True)
+            terminal.echo("Your booking is unchanged. Free instead:", err=True)
             hints.offer(refused.alternatives, spaces, command)
         else:
             hints.advise(refused, booking=booking_id, **({"date": date} if date else {}))

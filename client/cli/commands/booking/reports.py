@@ -51,7 +51,7 @@ LEADS = {
     type=click.Choice(tuple(dict.fromkeys(BY + BOOKINGS_BY))),
     help="What a row is. [default: day; without SPACE: space]",
 )
-@click.option("--rooms", is_flag=True, help="Of rooms instead of desks.")
+@click.option("--rooms", is_flag=True, help="Report on rooms instead of desks.")
 @click.option("--csv", "path", type=click.Path(path_type=Path), help="Write the rows to this file instead.")
 @context.everywhere
 def report(
@@ -78,7 +78,7 @@ def report(
     since = first or (date.fromisoformat(until) - timedelta(days=DEFAULT_DAYS - 1)).isoformat()
     kind = by or ("day" if space_id else "space")
     if kind not in (BOOKINGS_BY if bookings else BY):
-        raise click.UsageError(f"--by {kind} goes {'without' if bookings else 'with'} --bookings")
+        raise click.UsageError(f"--by {kind} must be used {'without' if bookings else 'with'} --bookings")
 
     async def work(client: Client) -> Occupancy | BookingReport | bytes:
         if bookings:

@@ -27,7 +27,9 @@ _minutes = click.option(
     show_default=True,
     help="Rounded up to whole slots.",
 )
-_members = click.option("--with", "logins", multiple=True, metavar="LOGIN", help="A member; can be repeated.")
+_members = click.option(
+    "--with", "logins", multiple=True, metavar="LOGIN", help="A user to invite; can be repeated."
+)
 _guests = click.option(
     "--guest", "guests", multiple=True, metavar="NAME", help='A guest: "Vera" or "Vera <vera@example.org>".'
 )
@@ -88,7 +90,7 @@ def find(date: str, time: str, people: int, minutes: int, space_id: str | None) 
 @click.option(
     "--room", "seat_id", type=completion.SEAT, metavar="ROOM", help="[default: the smallest that fits]"
 )
-@click.option("--title", default="", metavar="TEXT", help="Seen by you and the members whom you invite.")
+@click.option("--title", default="", metavar="TEXT", help="Visible to you and the users you invite.")
 @_members
 @_guests
 @_minutes
@@ -157,7 +159,7 @@ async def _offer(
     space, seat = named[0]
     start = datetime.fromisoformat(f"{date}T{time}").replace(tzinfo=ZoneInfo(space.timezone))
     if start.utcoffset() != start.replace(fold=1).utcoffset():
-        raise click.UsageError(f"the clocks change then, so {time} does not name one moment")
+        raise click.UsageError(f"the clocks change then, so {time} is ambiguous or does not exist")
     slots = -(-minutes // space.slot_minutes)
     end = start.astimezone(UTC) + timedelta(minutes=slots * space.slot_minutes)
     return RoomOffer(space.id, seat.id, seat.label, seat.capacity or 0, start, end, slots)
@@ -254,7 +256,7 @@ def decline(booking_id: str) -> None:
 @click.argument("text")
 @context.everywhere
 def people(text: str) -> None:
-    """Find members to invite, among those whom you can see.
+    """Find users to invite, among those whom you can see.
 
     \b
     Example:
@@ -264,7 +266,7 @@ def people(text: str) -> None:
     table = render.table("Login", "Name")
     for each in found:
         table.add_row(each.login, each.display_name or "")
-    context.show({"items": found}, table if found else "Nobody of that name is visible to you.")
+    context.show({"items": found}, table if found else "No user with that name is visible to you.")
 
 
 @room.command()
@@ -303,7 +305,7 @@ async def _member(client: Client, login: str) -> Person:
     for each in await client.rooms.find_people(login):
         if each.login.casefold() == login.casefold():
             return each
-    raise click.ClickException(f"nobody with the login {login} is visible to you; invite them with --guest")
+    raise click.ClickException(f"no user with the login {login} is visible to you; invite them with --guest")
 
 
 async def _invitees(client: Client, logins: Sequence[str], guests: Sequence[str]) -> list[Invitee]:

@@ -236,7 +236,7 @@ def series_move(
         )
 
     def explain(refused: Refused) -> None:
-        terminal.echo("You keep what you have.", err=True)
+        terminal.echo("Your bookings are unchanged.", err=True)
         print_each(refused, [f"day {number}" for number in range(1, len(refused.problem.items) + 1)], spaces)
 
     items = context.run(work, explain=explain)

@@ -72,7 +72,7 @@ def waitlist_join(
       deskraft waitlist join any 2026-12-01 10:00 --space hq --with monitor
     """
     if having and seat != "any":
-        raise click.UsageError("--with goes with 'any' instead of a seat")
+        raise click.UsageError("--with requires 'any' instead of a seat")
     attributes, fields = completion.parted(having)
 
     async def work(client: Client) -> Waiting:

@@ -22,4 +22,4 @@ def who(space_id: str, date: str) -> None:
     table = render.table("Who", "Seat", "When")
     for each in found:
         table.add_row(render.person(each), each.seat_id, f"{each.starts_at:%H:%M}–{each.ends_at:%H:%M}")
-    context.show({"items": found}, table if found else "Nobody that you can see.")
+    context.show({"items": found}, table if found else "No colleagues are visible to you.")

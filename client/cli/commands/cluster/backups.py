@@ -113,7 +113,7 @@ def backups(every: str | None, keep: int | None, folder: str | None, off: bool) 
       deskraft cluster backups --off
     """
     if off and (every or keep or folder):
-        raise click.UsageError("--off takes no other option")
+        raise click.UsageError("--off cannot be combined with other options")
     if bool(every) != bool(folder) or (keep and not every):
         raise click.UsageError("a schedule needs --every and --to")
     wanted = None
@@ -195,7 +195,7 @@ def end_with(compared: Compared) -> None:
     ]
     faults = [*compared.faults]
     if compared.proved:
-        lines.append(f"PROVED: all {len(lines)} members have one history up to entry {compared.index}.")
+        lines.append(f"PROVED: all {len(lines)} members have the same history up to entry {compared.index}.")
     else:
         faults.append("NOT PROVED.")
     answer = {"proved": compared.proved, **_fields(compared)}

@@ -65,7 +65,7 @@ def _lines(examined: Examined, found: list[Finding]) -> Iterator[str]:
         faults = sum(each.level == "fault" for each in found)
         yield f"Faults: {faults}. Warnings: {len(found) - faults}. Nodes: {nodes}."
     else:
-        yield f"Nothing found on {nodes}. Looked at: {CHECKED}{through}."
+        yield f"No problems found on {nodes}. Checked: {CHECKED}{through}."
 
 
 @click.command()
@@ -168,7 +168,7 @@ def _about() -> dict[str, str]:
 def without_secrets(data: bytes) -> bytes:
     """The text with what looks like a secret blotted out; names of files and variables stay."""
     text = data.decode("utf-8", "replace")
-    return _SECRETS.sub(lambda found: f"{found['before'] or ''}[blotted out]", text).encode()
+    return _SECRETS.sub(lambda found: f"{found['before'] or ''}[redacted]", text).encode()
 
 
 def _archive(folder: str, files: dict[str, bytes]) -> bytes:

@@ -28,7 +28,8 @@ async def until_indexed(client: Client, *, except_id: str) -> None:
         if member.id != except_id and member.reachable:
             while progress := await _indexing(client, urls[member.id]):
                 terminal.echo(
-                    f"Waiting: {member.id} has indexed {progress} archived rows (--no-wait goes on)", err=True
+                    f"Waiting: {member.id} has indexed {progress} archived rows (use --no-wait to continue)",
+                    err=True,
                 )
                 await asyncio.sleep(ASK_AGAIN_SECONDS)
 

@@ -47,7 +47,7 @@ def list_keys() -> None:
 @click.option("--revoke", is_flag=True, help="After a leak: refuse tokens signed by earlier keys.")
 @context.writing
 def rotate(algorithm: str | None, days: int | None, revoke: bool) -> None:
-    """Sign access tokens with a new key. Nobody is logged out.
+    """Sign access tokens with a new key. Sessions stay valid.
 
     \b
     Example:

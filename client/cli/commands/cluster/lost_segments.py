@@ -32,8 +32,8 @@ def give_up_segment(segment: int, force: bool, yes: bool) -> None:
     """
     if not yes:
         if context.wants_json() or not sys.stdin.isatty():
-            raise click.UsageError("this deletes past bookings for good: repeat it with --yes")
-        click.confirm(f"Delete all past bookings in segment {segment} for good?", abort=True, err=True)
+            raise click.UsageError("this permanently deletes past bookings: repeat it with --yes")
+        click.confirm(f"Permanently delete all past bookings in segment {segment}?", abort=True, err=True)
     done = context.run(lambda client: client.give_up_segment(segment, force=force))
     context.show(
         done,

@@ -37,14 +37,14 @@ SHOWN_SERVERS = 3  # in a line that is to be copied
 _NEXT = {
     "forbidden": "Log in as an administrator: deskraft login admin",
     "unknown-member": "The members are: deskraft cluster members",
-    "change-pending": "Another change is being carried out; try again in a moment.",
+    "change-pending": "Another change is in progress; try again in a moment.",
     "wrong-clock": "Correct that machine's clock (NTP), then try again.",
     "not-caught-up": "Is it started and reachable? deskraft cluster status --watch; then try again, with a longer --wait.",
     "would-lose-quorum": "Start the voters that are down, or add others first: deskraft cluster members",
     "member-exists": "To give it other addresses: deskraft cluster move ID",
     "address-taken": "The members' addresses: deskraft cluster members",
     "member-alive": "Only a lost disk is replaced. If this one is lost, stop the node first: deskraft cluster status",
-    "not-a-voter": "Let it vote first: deskraft cluster promote ID",
+    "not-a-voter": "Promote it first: deskraft cluster promote ID",
     "too-many-members": "Remove one first: deskraft cluster members",
     "too-many-voters": "Remove a voter first, or leave this one a learner: deskraft cluster members",
 }
@@ -322,7 +322,7 @@ def replace(member_id: str, yes: bool, no_wait: bool) -> None:
       deskraft cluster replace n2
     """
     if not yes:
-        _confirm(f"Give up the disk of {member_id} for good?")
+        _confirm(f"Permanently revoke the disk of {member_id}?")
 
     async def work(client: Client) -> Changed:
         if not no_wait:
@@ -336,9 +336,9 @@ def replace(member_id: str, yes: bool, no_wait: bool) -> None:
     changed = context.run(work, explain)
     context.show(
         changed,
-        f"The old disk of {member_id} does not count any more. Start {member_id} as usual, with an empty folder."
+        f"The old disk of {member_id} is revoked. Start {member_id} as usual, with an empty folder."
         if changed.changed
-        else f"Nothing to do: the old disk of {member_id} does not count any more.",
+        else f"Nothing to do: the old disk of {member_id} is already revoked.",
     )
 
 
@@ -393,7 +393,7 @@ def move(member_id: str, raft: str, api: str, yes: bool, no_wait: bool) -> None:
         return
     context.show(
         changed,
-        f"{member_id} is known at {raft} (peers) and {api} (API); at its old place it stops by itself.",
+        f"{member_id} is now registered at {raft} (peers) and {api} (API); the node at the old address stops by itself.",
         f"Write the addresses into cluster.yml, move its data folder away, and start it: deskraft node --config cluster.yml --id {member_id}",
     )
 
@@ -478,7 +478,7 @@ def reload(node_id: str | None) -> None:
 
 
 def _what_was_taken_up(one: Reloaded) -> str:
-    text = f"{one.node_id}: {'took up ' + ', '.join(one.changed) if one.changed else 'nothing new'}"
+    text = f"{one.node_id}: {'applied ' + ', '.join(one.changed) if one.changed else 'no changes'}"
     return text + (f"; restart it for {', '.join(one.restart)}" if one.restart else "")
 
 

@@ -14,9 +14,7 @@ from deskraft.client.models import Calendar
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
-_HIDDEN = (
-    "The address works, but cannot be shown any more: the cluster has a new secret. Replace it with --new"
-)
+_HIDDEN = "The address works, but can no longer be shown: the cluster has a new secret. Replace it with --new"
 
 
 @click.command()
@@ -24,7 +22,7 @@ _HIDDEN = (
 @click.option("--off", is_flag=True, help="Delete the address.")
 @click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="All bookings of this space.")
 @click.option("--seat", "seat_id", metavar="ID", help="Only this seat of it.")
-@click.option("--names", is_flag=True, help="Say who booked. For staff and administrators.")
+@click.option("--names", is_flag=True, help="Show who booked. For staff and administrators.")
 @click.option("--booking", "booking_id", metavar="ID", help="Print this booking as a calendar file.")
 @context.writing
 def calendar(
@@ -45,7 +43,7 @@ def calendar(
       deskraft calendar --booking 01a2053b-b66b-7810-b4ce-cd20e2e8eddc > desk.ics
     """
     if new + off + (booking_id is not None) > 1:
-        raise click.UsageError("--new, --off and --booking do not go together")
+        raise click.UsageError("give only one of --new, --off and --booking")
     if seat_id is not None and space_id is None:
         raise click.UsageError("--seat needs --space")
     if booking_id is not None:

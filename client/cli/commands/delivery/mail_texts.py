@@ -95,7 +95,7 @@ def set_text(language: str, kind: str, space_id: str | None, subject: str, openi
         hints.advise,
     )
     context.show(
-        {"language": language, "kind": kind}, "Saved." if subject or opening else "The usual words again."
+        {"language": language, "kind": kind}, "Saved." if subject or opening else "Restored the default text."
     )
 
 

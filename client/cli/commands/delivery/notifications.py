@@ -115,7 +115,7 @@ def _kinds(text: str) -> list[str]:
     for each in kinds:
         if each not in (*MAIL_KINDS, *MORE_KINDS):
             known = ", ".join((*MAIL_KINDS, *MORE_KINDS))
-            raise click.BadParameter(f"{each} is none of {known}", param_hint="--only")
+            raise click.BadParameter(f"{each} is not one of {known}", param_hint="--only")
     return kinds
 
 

@@ -55,7 +55,7 @@ def list_sinks() -> None:
         table.add_row(each.id, each.kind, each.state, *counts)
     # Below the table: with it the columns would not fit into eighty.
     troubles = [f"{each.id}: {standing}" for each in found if (standing := _standing(each))]
-    nothing = "No sinks. cluster.yml names a mail server or a broker; webhooks are made by: deskraft webhook add URL"
+    nothing = "No sinks. Configure a mail server or a broker in cluster.yml, or add a webhook: deskraft webhook add URL"
     context.show({"items": found}, table if found else nothing, *troubles)
 
 
@@ -65,7 +65,7 @@ def _standing(sink: Sink) -> str:
         f"{what} {count}" for what, count in (("missed", sink.missed), ("dropped", sink.dropped)) if count
     ]
     if sink.troubled_since is not None:
-        parts.append(f"in trouble since {render.utc(sink.troubled_since)} UTC")
+        parts.append(f"failing since {render.utc(sink.troubled_since)} UTC")
     if sink.why:
         parts.append(sink.why)
     return "; ".join(parts)
@@ -173,7 +173,9 @@ def _chosen(events: tuple[str, ...], every: bool) -> list[str] | None:
         if not _EVENT.fullmatch(each):
             raise click.UsageError(f"{each!r} is not the id of an event, such as 4711.0")
     if len(events) > MAX_LETTERS_NAMED:
-        raise click.UsageError(f"{len(events)} events are too many to name; {MAX_LETTERS_NAMED} at a time")
+        raise click.UsageError(
+            f"{len(events)} events are too many; give at most {MAX_LETTERS_NAMED} at a time"
+        )
     return None if every else list(dict.fromkeys(events))
 
 
@@ -183,13 +185,15 @@ _EVENTS = click.argument("events", metavar="[EVENT]...", nargs=-1, type=completi
 @sink.command()
 @_SINK
 @_EVENTS
-@click.option("--all", "every", is_flag=True, help="All of them, as many as there is room for.")
+@click.option(
+    "--all", "every", is_flag=True, help="All dead letters, as far as the retry queue has capacity."
+)
 @context.writing
 def replay(sink_id: str, events: tuple[str, ...], every: bool) -> None:
     """Try dead letters of SINK again.
 
     They come after later events of the same subject. Exits 1 when none of those that are named is there, or
-    there is no room to hold them back.
+    the retry queue is full.
 
     \b
     Examples:
@@ -198,7 +202,7 @@ def replay(sink_id: str, events: tuple[str, ...], every: bool) -> None:
     """
     ids = _chosen(events, every)
     count = context.run(lambda client: client.sinks.replay(sink_id, ids), hints.advise)
-    _counted(sink_id, "replayed", "Tried again", count, ids)
+    _counted(sink_id, "replayed", "Retried", count, ids)
 
 
 @sink.command()
@@ -220,7 +224,7 @@ def drop(sink_id: str, events: tuple[str, ...], every: bool, yes: bool) -> None:
     ids = _chosen(events, every)
     if not yes:
         what = "all dead letters" if ids is None else f"{len(ids)} dead letter{'' if len(ids) == 1 else 's'}"
-        click.confirm(f"Delete {what} of {sink_id} for good?", abort=True, err=True)
+        click.confirm(f"Permanently delete {what} of {sink_id}?", abort=True, err=True)
     count = context.run(lambda client: client.sinks.drop(sink_id, ids), hints.advise)
     _counted(sink_id, "dropped", "Deleted", count, ids)
 
@@ -230,7 +234,7 @@ def _counted(sink_id: str, done: str, message: str, count: int, ids: list[str] |
     if ids is not None and count != len(ids):
         message = f"{message}: {count} of {len(ids)}."
         line = f"deskraft sink letters {sink_id}{context.server_option()}"
-        hint = f"The others are no dead letters, or there was no room. What there is: {line}"
+        hint = f"The others are not dead letters, or the retry queue is full. List them with: {line}"
     else:
         message = f"{message}: {count}."
     context.show({"sink": sink_id, done: count}, message, hint=hint)
@@ -243,7 +247,7 @@ def _counted(sink_id: str, done: str, message: str, count: int, ids: list[str] |
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.writing
 def remove(sink_id: str, yes: bool) -> None:
-    """Remove SINK and delete what waits for it.
+    """Remove SINK and delete its pending events.
 
     The leader creates `mail` and `broker` again if its cluster.yml names them.
 
@@ -252,7 +256,7 @@ def remove(sink_id: str, yes: bool) -> None:
       deskraft sink remove broker
     """
     if not yes:
-        click.confirm(f"Remove {sink_id} and delete what waits for it?", abort=True, err=True)
+        click.confirm(f"Remove {sink_id} and delete its pending events?", abort=True, err=True)
     context.run(lambda client: client.sinks.remove(sink_id), hints.advise)
     context.show({"removed": sink_id}, f"Removed {sink_id}.")
 

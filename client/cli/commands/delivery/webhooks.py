@@ -11,7 +11,7 @@ from deskraft.client.cli import completion, context, terminal
 @click.group()
 @context.everywhere
 def webhook() -> None:
-    """Send signed events to other programs.
+    """Send signed events to other services.
 
     For administrators.
 
@@ -59,7 +59,7 @@ def _standing(webhook: Webhook) -> str:
     ):
         parts += [f"{what} {count}"] if count else []
     if webhook.troubled_since is not None:
-        parts.append(f"in trouble since {webhook.troubled_since:%Y-%m-%d %H:%M} UTC")
+        parts.append(f"failing since {webhook.troubled_since:%Y-%m-%d %H:%M} UTC")
     return ", ".join(parts) + (f": {webhook.why}" if webhook.why else "")
 
 
@@ -160,7 +160,7 @@ def change(
       deskraft webhook change 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --url https://example.org/new
     """
     if (types and all_types) or (space_ids and all_spaces):
-        raise click.UsageError("--type and --all-types, or --space and --all-spaces, do not go together")
+        raise click.UsageError("--type cannot be combined with --all-types, nor --space with --all-spaces")
     changed = context.run(
         lambda client: client.webhooks.revise(
             webhook_id,
@@ -245,13 +245,13 @@ def test(webhook_id: str) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.writing
 def remove(webhook_id: str, yes: bool) -> None:
-    """Remove a webhook and delete what waits for it.
+    """Remove a webhook and delete its pending events.
 
     \b
     Example:
       deskraft webhook remove 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
     if not yes:
-        click.confirm(f"Remove {webhook_id} and delete what waits for it?", abort=True, err=True)
+        click.confirm(f"Remove {webhook_id} and delete its pending events?", abort=True, err=True)
     context.run(lambda client: client.webhooks.remove(webhook_id))
     context.show({"removed": webhook_id}, f"Removed {webhook_id}.")

@@ -24,7 +24,7 @@ SHOWN_BOOKINGS = 20
 
 _NEXT = {
     "forbidden": "Log in as an administrator: deskraft login admin",
-    "affected-changed": "Say what to do with them: --if-affected keep or --if-affected cancel (and --reason)",
+    "affected-changed": "Choose what to do with them: --if-affected keep or --if-affected cancel (and --reason)",
     "unknown-group": "The groups: deskraft group list",
     "not-found": "The spaces and their seats: deskraft space list, deskraft space show SPACE",
     "space-exists": "The spaces, with those that are retired: deskraft space list --all",
@@ -40,7 +40,7 @@ def changing(command: AnyCommand) -> AnyCommand:
     """Give a command what every change that may touch bookings has."""
     for option in (
         click.option("--dry-run", is_flag=True, help="Only show which bookings it would affect."),
-        click.option("--reason", default="", help="Why; everybody affected sees it."),
+        click.option("--reason", default="", help="The reason, shown to the people affected."),
         click.option(
             "--if-affected",
             type=click.Choice(["keep", "cancel"]),

@@ -40,7 +40,9 @@ class ProgressBar:
             return
         if self._shown is not None and self._shown[0] != job.id:
             self._clear()
-            terminal.echo("The node was lost. Resuming: nothing is imported twice.", err=True)
+            terminal.echo(
+                "The connection to the node was lost. Resuming: nothing is imported twice.", err=True
+            )
         share = job.done / job.total if job.total else 0.0
         bar = ("#" * int(share * _WIDTH)).ljust(_WIDTH, "-")
         rows = f"  {job.done:,} of {job.total:,} rows" if job.status in ("checking", "importing") else ""

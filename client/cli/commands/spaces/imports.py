@@ -38,7 +38,9 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     help="Into this space, whatever the table says.",
 )
 @click.option("--dry-run", is_flag=True, help="Only show how the file is read, and what would be done.")
-@click.option("--history", is_flag=True, help="Also import past bookings. Nobody is notified of those.")
+@click.option(
+    "--history", is_flag=True, help="Also import past bookings. No notifications are sent for them."
+)
 @table_reading.reading_options
 @context.writing
 def import_(
@@ -64,7 +66,7 @@ def import_(
       deskraft import bookings mrbs-report.csv --space hq --history
     """
     if history and what != "bookings":
-        raise click.UsageError("--history goes with bookings")
+        raise click.UsageError("--history applies only to bookings")
     data, options = table_reading.read_file(file), table_reading.read_options(given)
 
     async def work(client: Client) -> Imported:
@@ -130,7 +132,7 @@ def export(file: Path | None, what: Any, **given: Any) -> None:
     """
     filters = {name: value for name, value in given.items() if value}
     if what is None and filters:
-        raise click.UsageError("these options go with --table")
+        raise click.UsageError("these options require --table")
     is_workbook = what is not None and file is not None and file.suffix.lower() == ".xlsx"
     if is_workbook:
         filters["file_format"] = "xlsx"

@@ -67,7 +67,7 @@ def set_many(
     given = {"zone": zone, "attributes": attributes or None, "retired": retired}
     fields = {name: value for name, value in given.items() if value is not None}
     if not fields:
-        raise click.UsageError("say what to change: --zone, --attribute, --retired or --restored")
+        raise click.UsageError("nothing to change: give --zone, --attribute, --retired or --restored")
     seats = [{"id": each, **fields} for each in names_in(listed)]
     carry_out(
         lambda premises, how: premises.change_seats(space_id, change=seats, **how),
@@ -117,7 +117,7 @@ def setup() -> None:
     table = render.table("Step", "Next")
     for what, done, how in (
         ("Space", found.placeholder_space_id is None, "log in on the page, or: deskraft space create"),
-        ("Members", found.has_members, "invite people on the page"),
+        ("Users", found.has_members, "invite people on the page"),
         ("Mail", found.has_mail, "set smtp in cluster.yml"),
         ("Backups", found.has_backups, "deskraft cluster backups --help"),
         ("Public address", found.has_public_url, "set public_url in cluster.yml"),

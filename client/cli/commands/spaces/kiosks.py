@@ -50,7 +50,7 @@ def _initials(found: Kiosk) -> str:
 
 
 def _address(found: Kiosk) -> str:
-    return found.link.link if found.link else "cannot be shown any more; add another screen"
+    return found.link.link if found.link else "can no longer be shown; add another screen"
 
 
 @kiosk.command()

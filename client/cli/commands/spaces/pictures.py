@@ -21,22 +21,24 @@ if TYPE_CHECKING:
 )
 @click.option("--floor", default="", metavar="NAME", help="[default: the main one]")
 @click.option(
-    "--units", type=click.IntRange(1), help="How wide it is on the plan, in the unit of the seats' places."
+    "--units",
+    type=click.IntRange(1),
+    help="How wide it is on the plan, in the unit of the seats' coordinates.",
 )
 @click.option(
     "--save",
     metavar="FILE",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Save the current picture to FILE.",
+    help="Save the current image to FILE.",
 )
-@click.option("--remove", is_flag=True, help="Remove the picture.")
+@click.option("--remove", is_flag=True, help="Remove the image.")
 @context.writing
 def picture(
     space_id: str, file: Path | None, floor: str, units: int | None, save: Path | None, remove: bool
 ) -> None:
-    """Set the background picture of a floor plan.
+    """Set the background image of a floor plan.
 
-    FILE is a PNG, JPEG or WebP of at most 4 MiB; the web page makes larger ones smaller, and takes SVG. The upper left corner is the place 0 0.
+    FILE is a PNG, JPEG or WebP of at most 4 MiB; the web page makes larger ones smaller, and takes SVG. The upper left corner is at position 0 0.
 
     \b
     Examples:
@@ -63,7 +65,7 @@ def picture(
         return b""
 
     found = context.run(work, explain)
-    done = "The plan has no picture." if remove else "The picture is behind the plan."
+    done = "The floor plan has no image." if remove else "The floor plan image is set."
     if save is not None:
         save.write_bytes(found)
         done = f"Written: {save}"

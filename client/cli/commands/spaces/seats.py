@@ -53,9 +53,9 @@ async def _fields(premises: Premises, space_id: str, given: Sequence[str]) -> di
 def _describing(command: AnyCommand) -> AnyCommand:
     pair = (click.IntRange(0), click.IntRange(0))
     for option in (
-        click.option("--capacity", type=click.IntRange(1), metavar="PEOPLE", help="Of a room."),
+        click.option("--capacity", type=click.IntRange(1), metavar="PEOPLE", help="The capacity of a room."),
         click.option("--kind", type=click.Choice(("desk", "room")), help="A room needs --capacity."),
-        click.option("--offset", type=pair, metavar="X Y", help="Added to its place, in hundredths."),
+        click.option("--offset", type=pair, metavar="X Y", help="Added to its position, in hundredths."),
         click.option(
             "--size", type=pair, metavar="W H", help="In hundredths of the plan's unit; 0 0: the usual size."
         ),
@@ -66,7 +66,7 @@ def _describing(command: AnyCommand) -> AnyCommand:
             help="Its clockwise rotation on the plan.",
         ),
         click.option("--floor", metavar="NAME", help="Its floor; '' for the main one."),
-        click.option("--at", "place", type=(int, int), metavar="X Y", help="Its place on the plan."),
+        click.option("--at", "place", type=(int, int), metavar="X Y", help="Its position on the plan."),
         click.option(
             "--field",
             "fields",
@@ -167,7 +167,7 @@ def set_seat(
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
 @changing
 def retire_seat(space_id: str, seat_id: str, **terms: Any) -> None:
-    """Retire a seat: nobody can book it any more.
+    """Retire a seat: it can no longer be booked.
 
     `restore` brings it back.
 

@@ -232,7 +232,7 @@ def rename(space_id: str, name: str) -> None:
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @changing
 def retire(space_id: str, **terms: Any) -> None:
-    """Retire a space: nobody can book it any more.
+    """Retire a space: it can no longer be booked.
 
     `restore` brings it back.
 
@@ -329,12 +329,12 @@ def open_days(space_id: str, first: str, last: str | None, given: str | None, **
 
 @space.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
-@click.option("--group", "group_id", type=completion.GROUP, help="Only for the members of this group.")
+@click.option("--group", "group_id", type=completion.GROUP, help="Only for the users in this group.")
 @click.option("--as-others", is_flag=True, help="Remove the limits of the group.")
 @click.option(
     "--one-seat-everywhere/--seats-elsewhere",
     default=None,
-    help="Nobody has a seat in another space at the same time.",
+    help="Forbid simultaneous bookings in other spaces.",
 )
 @click.option(
     "--keep-history-months",
@@ -391,7 +391,7 @@ def policy(
     "--release-minutes",
     type=click.IntRange(0),
     default=0,
-    help="How long before the start it opens to everybody.",
+    help="How long before the start it opens to all users.",
 )
 @click.option("--hidden", is_flag=True, help="Hide its seats from people who may not book there.")
 @click.option(
@@ -413,7 +413,7 @@ def zone(
     passes_required: bool,
     everybody: bool,
 ) -> None:
-    """Say who may book in a zone, and whether staff approve it.
+    """Set who may book in a zone, and whether staff approve it.
 
     Accepted bookings stay. Staff of the space and administrators book there, too.
 
@@ -426,7 +426,7 @@ def zone(
     has_rules = bool(groups or approval_minutes or passes_required)
     if everybody == has_rules:
         raise click.UsageError(
-            "give --group, --approval-minutes or --passes-required, or take all away by --everybody"
+            "give --group, --approval-minutes or --passes-required, or remove all rules with --everybody"
         )
 
     async def work(client: Client) -> SpaceChange:
@@ -437,7 +437,7 @@ def zone(
             rules.append(ZoneRules(name, names, release_minutes, hidden, approval_minutes, passes_required))
         return await client.premises.revise(space_id, zone_rules=rules, if_match=here.revision)
 
-    whose = f"for {', '.join(groups)}" if groups else "for everybody"
+    whose = f"for {', '.join(groups)}" if groups else "for all users"
     waits = ", and staff approves bookings there" if approval_minutes else ""
     waits += ", with a pass" if passes_required else ""
     show_change(context.run(work, explain), f"{name} in {space_id} is {whose}{waits}.")
@@ -448,7 +448,7 @@ def zone(
 @click.option("--off", is_flag=True, help="Follow people's own visibility settings again.")
 @context.writing
 def anonymous(space_id: str, off: bool) -> None:
-    """Hide from everybody but staff who sits in SPACE.
+    """Show who sits in SPACE to staff only.
 
     This overrides people's own visibility settings.
 
@@ -458,7 +458,8 @@ def anonymous(space_id: str, off: bool) -> None:
     """
     change = context.run(lambda client: client.premises.revise(space_id, anonymous=not off), explain)
     show_change(
-        change, f"Who sits in {space_id} is seen by {'whom people choose' if off else 'staff alone'}."
+        change,
+        f"Who sits in {space_id} is seen by {'the people each user chooses' if off else 'staff only'}.",
     )
 
 
@@ -489,7 +490,7 @@ def parts(space_id: str, given: tuple[str, ...]) -> None:
 @space.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("field_id", metavar="FIELD")
-@click.option("--name", metavar="TEXT", help="What people read.")
+@click.option("--name", metavar="TEXT", help="The field's display name.")
 @click.option("--unit", metavar="TEXT", help="It is a number, in this unit.")
 @click.option("--option", "options", metavar="TEXT", multiple=True, help="It is a choice: one of these.")
 @click.option("--number", is_flag=True, help="It is a number without a unit.")
@@ -530,7 +531,7 @@ def field(
         fields = [*here.seat_fields[:at], *fresh, *here.seat_fields[at + 1 :]]
         return await client.premises.revise(space_id, seat_fields=fields, if_match=here.revision)
 
-    done = "is removed from" if remove else "can be told of"
+    done = "is removed from" if remove else "is defined for"
     show_change(context.run(work, explain), f"{field_id} {done} the seats in {space_id}.")
 
 
@@ -543,7 +544,7 @@ def _format_zone(rules: ZoneRules) -> str:
     whose = ", ".join(each.name for each in rules.groups) or "everybody"
     approved = f", approved by staff within {rules.approval_minutes} min" if rules.approval_minutes else ""
     approved += ", with a pass" if rules.passes_required else ""
-    released = f", for everybody {rules.release_minutes} min before" if rules.release_minutes else ""
+    released = f", for all users {rules.release_minutes} min before" if rules.release_minutes else ""
     return f"{rules.zone}: for {whose}{released}{', hidden' if rules.hidden else ''}{approved}"
 
 

@@ -33,7 +33,7 @@ def reading_options(command: AnyCommand) -> AnyCommand:
     """Give a command the options that `read_options` takes."""
     for option in (
         click.option(
-            "--sheet", default="", metavar="NAME", help="Of a workbook; by default the one that fits best."
+            "--sheet", default="", metavar="NAME", help="The sheet of a workbook. Defaults to the best match."
         ),
         click.option(
             "--encoding", default="", metavar="NAME", help="Such as windows-1251, if it is detected wrongly."
@@ -107,7 +107,7 @@ def report_errors(lines: Iterable[LineView], reading: ReadingView | None = None)
 def summary(found: ImportView) -> list[str]:
     """The counts, in sentences."""
     if found.lines:
-        return ["Nothing would be imported before these lines are right."]
+        return ["Nothing will be imported until these lines are corrected."]
     would = "would be " if found.dry_run else ""
     messages = [
         f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."

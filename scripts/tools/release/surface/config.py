@@ -64,7 +64,9 @@ def describe(parser: Parser) -> tuple[Node, list[str]]:
         if key and isinstance(key[-1], str):
             node.required = _is_required(parser, small, key)
         if isinstance(value, dict):
-            known = parser.objection(_with(small, (*key, "zzzz"), 1)).partition("known here: ")[2]
+            objection = parser.objection(_with(small, (*key, "zzzz"), 1))
+            # Releases up to 0.3.0 print "known here".
+            known = objection.replace("known here: ", "known keys: ").partition("known keys: ")[2]
             missing.extend(_name((*key, each)) for each in known.split(", ") if each and each not in value)
         elif type(value) is int and (bounds := _RANGE.search(parser.objection(_with(small, key, -1)))):
             node.lower, node.upper = {"minimum": int(bounds[1])}, {"maximum": int(bounds[2])}
