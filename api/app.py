@@ -75,7 +75,7 @@ from deskraft.api.cluster import (
 from deskraft.api.cluster.members import routes as members
 from deskraft.api.core.access_log import AccessLog
 from deskraft.api.core.concurrency_limits import ConcurrencyLimits
-from deskraft.api.core.content import KeptAnswers
+from deskraft.api.core.content import ResponseCache
 from deskraft.api.core.cors import Origins
 from deskraft.api.core.deadlines import Deadlines
 from deskraft.api.core.dispatcher import BUDGET_SECONDS, REQUEST_SECONDS, Dispatcher
@@ -106,7 +106,7 @@ from deskraft.api.spaces.spaces import admin as spaces_admin
 from deskraft.api.spaces.spaces import inventory
 from deskraft.api.spaces.spaces import routes as spaces
 from deskraft.api.spaces.spaces.availability import DayPages
-from deskraft.api.static_site import document_call, site_calls
+from deskraft.api.static_site import document_call, site_routes
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.derived_secrets import INVITATION, RESET, TOKEN, DerivedSecrets
 from deskraft.node.config.keyring import Keyring
@@ -118,82 +118,82 @@ from deskraft.node.transport.certificates import Certificates
 
 METRICS_PATH = "/metrics"
 PROBES = ("/livez", "/readyz")  # they reveal nothing confidential
-API_CALLS = (
-    *sessions.CALLS,
-    *browser_session.CALLS,
-    *hand_over.CALLS,
-    *factor_login.CALLS,
-    *factors.CALLS,
-    *password_recovery.CALLS,
-    *login.CALLS,
-    *logout.CALLS,
-    *identities.CALLS,
-    *sso_settings.CALLS,
-    *trial.CALLS,
-    *me.CALLS,
-    *notifications.CALLS,
-    *address_consent.CALLS,
-    *choices.CALLS,
-    *display_names.CALLS,
-    *tokens.CALLS,
-    *service_accounts.CALLS,
-    *client_credentials.CALLS,
-    *devices.CALLS,
-    *users.CALLS,
-    *audit.CALLS,
-    *groups.CALLS,
-    *passes.CALLS,
-    *pass_imports.CALLS,
-    *registration.CALLS,
-    *security_log.CALLS,
-    *all_sessions.CALLS,
-    *spaces.CALLS,
-    *spaces_admin.CALLS,
-    *inventory.CALLS,
-    *setup.CALLS,
-    *pictures.CALLS,
-    *suggestions.CALLS,
-    *bookings.CALLS,
-    *baskets.CALLS,
-    *moves.CALLS,
-    *checkin.CALLS,
-    *front_desk.CALLS,
-    *room_search.CALLS,
-    *rooms.CALLS,
-    *guest_replies.CALLS,
-    *approval.CALLS,
-    *people_search.CALLS,
-    *who_is_in.CALLS,
-    *now.CALLS,
-    *qr_codes.CALLS,
-    *kiosks.CALLS,
-    *series.CALLS,
-    *waitlist.CALLS,
-    *assignments.CALLS,
-    *short_routes.CALLS,
-    *health.CALLS,
-    *diagnosis.CALLS,
-    *members.CALLS,
-    *upgrades.CALLS,
-    *lost_segments.CALLS,
-    *reload.CALLS,
-    *keys.CALLS,
-    *receipts.CALLS,
-    *backups.CALLS,
-    *settings.CALLS,
-    *utilisation.CALLS,
-    *booking_report.CALLS,
-    *imports.CALLS,
-    *import_jobs.CALLS,
-    *closing_days.CALLS,
-    *mail_texts.CALLS,
-    *mail_check.CALLS,
-    *exports.CALLS,
-    *calendar_feed.CALLS,
-    *events.CALLS,
-    *webhooks.CALLS,
-    *sinks.CALLS,
-    *deprecated.CALLS,
+API_ROUTES = (
+    *sessions.ROUTES,
+    *browser_session.ROUTES,
+    *hand_over.ROUTES,
+    *factor_login.ROUTES,
+    *factors.ROUTES,
+    *password_recovery.ROUTES,
+    *login.ROUTES,
+    *logout.ROUTES,
+    *identities.ROUTES,
+    *sso_settings.ROUTES,
+    *trial.ROUTES,
+    *me.ROUTES,
+    *notifications.ROUTES,
+    *address_consent.ROUTES,
+    *choices.ROUTES,
+    *display_names.ROUTES,
+    *tokens.ROUTES,
+    *service_accounts.ROUTES,
+    *client_credentials.ROUTES,
+    *devices.ROUTES,
+    *users.ROUTES,
+    *audit.ROUTES,
+    *groups.ROUTES,
+    *passes.ROUTES,
+    *pass_imports.ROUTES,
+    *registration.ROUTES,
+    *security_log.ROUTES,
+    *all_sessions.ROUTES,
+    *spaces.ROUTES,
+    *spaces_admin.ROUTES,
+    *inventory.ROUTES,
+    *setup.ROUTES,
+    *pictures.ROUTES,
+    *suggestions.ROUTES,
+    *bookings.ROUTES,
+    *baskets.ROUTES,
+    *moves.ROUTES,
+    *checkin.ROUTES,
+    *front_desk.ROUTES,
+    *room_search.ROUTES,
+    *rooms.ROUTES,
+    *guest_replies.ROUTES,
+    *approval.ROUTES,
+    *people_search.ROUTES,
+    *who_is_in.ROUTES,
+    *now.ROUTES,
+    *qr_codes.ROUTES,
+    *kiosks.ROUTES,
+    *series.ROUTES,
+    *waitlist.ROUTES,
+    *assignments.ROUTES,
+    *short_routes.ROUTES,
+    *health.ROUTES,
+    *diagnosis.ROUTES,
+    *members.ROUTES,
+    *upgrades.ROUTES,
+    *lost_segments.ROUTES,
+    *reload.ROUTES,
+    *keys.ROUTES,
+    *receipts.ROUTES,
+    *backups.ROUTES,
+    *settings.ROUTES,
+    *utilisation.ROUTES,
+    *booking_report.ROUTES,
+    *imports.ROUTES,
+    *import_jobs.ROUTES,
+    *closing_days.ROUTES,
+    *mail_texts.ROUTES,
+    *mail_check.ROUTES,
+    *exports.ROUTES,
+    *calendar_feed.ROUTES,
+    *events.ROUTES,
+    *webhooks.ROUTES,
+    *sinks.ROUTES,
+    *deprecated.ROUTES,
 )
 SERVICES = web.AppKey("services", Services)
 
@@ -201,9 +201,9 @@ _FINGERPRINT_PURPOSE = b"idempotency fingerprint"
 
 
 @functools.cache
-def calls_of(cluster: str, *, bundled: bool) -> tuple[Endpoint, ...]:
+def routes_of(cluster: str, *, bundled: bool) -> tuple[Endpoint, ...]:
     """All calls, with the page and the document of the API. To make these two takes longer than all else that a node's application needs."""
-    return (*API_CALLS, document_call(document(API_CALLS, cluster)), *site_calls(bundled=bundled))
+    return (*API_ROUTES, document_call(document(API_ROUTES, cluster)), *site_routes(bundled=bundled))
 
 
 def build_app(
@@ -234,7 +234,7 @@ def build_app(
         throttle=LoginThrottle(replica, secret),
         failures=FailureRecorder(replica),
         device_tokens=DeviceTokens(secret),
-        kept_answers=KeptAnswers(),
+        response_cache=ResponseCache(),
         booking_texts=BookingTexts(),
         metrics=RequestMetrics(),
         access_log=AccessLog(config.web),
@@ -262,12 +262,12 @@ def build_app(
         budget_seconds=budget_seconds,
         deadlines=Deadlines(request_seconds),
     )
-    app = web.Application(client_max_size=max(call.max_body_bytes for call in API_CALLS))
+    app = web.Application(client_max_size=max(call.max_body_bytes for call in API_ROUTES))
     app[SERVICES] = services
-    calls = calls_of(config.cluster, bundled=config.web.bundled)
+    routes = routes_of(config.cluster, bundled=config.web.bundled)
     if config.web.metrics is not None:
-        calls = tuple(call for call in calls if call.path != METRICS_PATH)
-    for path, here in _by_path(calls).items():
+        routes = tuple(call for call in routes if call.path != METRICS_PATH)
+    for path, here in _by_path(routes).items():
         dispatcher = dispatcher_of(services, path, here, in_clear=path in PROBES)
         app.router.add_route("*", path, dispatcher.handle, expect_handler=dispatcher.meet_expectation)
     nowhere = dispatcher_of(services, "other", ())
@@ -280,16 +280,16 @@ def build_app(
 def metrics_app(services: Services) -> web.Application:
     """The application served at `metrics` of cluster.yml: metrics, liveness and readiness."""
     app = web.Application()
-    for path, here in _by_path(call for call in API_CALLS if call.path in (METRICS_PATH, *PROBES)).items():
+    for path, here in _by_path(call for call in API_ROUTES if call.path in (METRICS_PATH, *PROBES)).items():
         app.router.add_route("*", path, dispatcher_of(services, path, here, in_clear=True).handle)
     return app
 
 
 def dispatcher_of(
-    services: Services, route: str, calls: Iterable[Endpoint], *, in_clear: bool = False
+    services: Services, route: str, routes: Iterable[Endpoint], *, in_clear: bool = False
 ) -> Dispatcher:
     """The dispatcher of one path, with authentication."""
-    return Dispatcher(services, functools.partial(RequestContext, services), route, calls, in_clear=in_clear)
+    return Dispatcher(services, functools.partial(RequestContext, services), route, routes, in_clear=in_clear)
 
 
 async def _end_streams(app: web.Application) -> None:
@@ -308,8 +308,8 @@ async def _close_services(app: web.Application) -> AsyncIterator[None]:
     app[SERVICES].access_log.close()
 
 
-def _by_path(calls: Iterable[Endpoint]) -> dict[str, list[Endpoint]]:
+def _by_path(routes: Iterable[Endpoint]) -> dict[str, list[Endpoint]]:
     paths: dict[str, list[Endpoint]] = {}
-    for call in calls:
+    for call in routes:
         paths.setdefault(call.path, []).append(call)
     return paths

@@ -41,15 +41,15 @@ from deskraft.api.cluster.health import url_of
 from deskraft.api.core.compression import takes_gzip
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import content_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import content_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_TEXTS, in_language
 from deskraft.api.spaces.spaces.routes import first_reads, listed_spaces
 from deskraft.api.web_bundle import Bundle, joined_styles, with_styles
 
 FOREVER = "public, max-age=31536000, immutable"
-ASK_EACH_TIME = "no-cache"
+REVALIDATE = "no-cache"
 HASH_BYTES = 12
 FETCH_SECONDS = 0.5  # from another member; four of them are asked in the time of a request
 MAX_FETCHED = 16  # files that are kept of other programs
@@ -196,7 +196,9 @@ class Site:
     def _add_bundles(self, sources: dict[str, str]) -> dict[str, str]:
         first = Bundle(sources, "app.js", is_late=_is_late, with_words=False)
         addresses = {"app.js": self._add("app.js", first.text)}
-        words = {Path(path).stem: msgspec.json.encode(said).decode() for path, said in first.words.items()}
+        words = {
+            Path(path).stem: msgspec.json.encode(response).decode() for path, response in first.words.items()
+        }
         served = {code: self._add(f"words/{code}.json", text) for code, text in words.items()}
         files = " ".join(f'data-{code}="/web/{address}"' for code, address in served.items())
         for code, text in words.items():
@@ -249,7 +251,7 @@ def _site(*, bundled: bool) -> Site:
     return Site(bundled=bundled)
 
 
-def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
+def site_routes(*, bundled: bool = True) -> tuple[Endpoint, ...]:
     """The calls that serve the files."""
     site = _site(bundled=bundled)
     described = _html(site.pages["/docs"])
@@ -273,9 +275,9 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
         text = text.replace(_WORDS_GO_HERE, site.words.get(language, ""))
         return _html(text.replace(_OUTLINE_GOES_HERE, outline))
 
-    calls = Routes()
+    routes = Routes()
 
-    @calls.get("/", _PAGES["/"][1], {200: str}, access="node")
+    @routes.get("/", _PAGES["/"][1], {200: str}, access="node")
     async def page(context: RequestContext, _: None) -> web.Response:
         # Made for each answer: the page may talk to the members that there are now.
         status = context.services.replica.status()
@@ -296,14 +298,14 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
             "Content-Security-Policy",
             _policy(context.services.origins.current(), site.policy),
         )
-        return _answer(context, file, ASK_EACH_TIME, (policy, ("Vary", "Accept-Language"), *_HEADERS))
+        return _respond(context, file, REVALIDATE, (policy, ("Vary", "Accept-Language"), *_HEADERS))
 
-    @calls.get("/docs", _PAGES["/docs"][1], {200: str}, access="node")
+    @routes.get("/docs", _PAGES["/docs"][1], {200: str}, access="node")
     async def reader(context: RequestContext, _: None) -> web.Response:
         policy = ("Content-Security-Policy", _policy(context.services.origins.current()))
-        return _answer(context, described, ASK_EACH_TIME, (policy, *_HEADERS))
+        return _respond(context, described, REVALIDATE, (policy, *_HEADERS))
 
-    @calls.get(
+    @routes.get(
         "/web/{file:.+}", "A static file of the web page", {200: str}, access="node", problems=("not-found",)
     )
     async def file(context: RequestContext, _: None) -> web.Response:
@@ -314,24 +316,24 @@ def site_calls(*, bundled: bool = True) -> tuple[Endpoint, ...]:
             if found is not None and len(fetched) < MAX_FETCHED:
                 fetched[name] = found
         if found is not None:
-            return _answer(context, found, FOREVER)
+            return _respond(context, found, FOREVER)
         if _FETCHED.fullmatch(name) and name.endswith("/app.js"):
-            return _answer(context, File.of(_LOAD_ANEW, _TYPES[".js"]), "no-store")
-        raise Refusal("not-found")
+            return _respond(context, File.of(_LOAD_ANEW, _TYPES[".js"]), "no-store")
+        raise ApiError("not-found")
 
-    @calls.get("/manifest.json", "The web app manifest", {200: dict}, access="node")
+    @routes.get("/manifest.json", "The web app manifest", {200: dict}, access="node")
     async def manifest(context: RequestContext, _: None) -> web.Response:
-        return _answer(context, installed, ASK_EACH_TIME)
+        return _respond(context, installed, REVALIDATE)
 
-    @calls.get("/sw.js", "The service worker, for offline use", {200: str}, access="node")
+    @routes.get("/sw.js", "The service worker, for offline use", {200: str}, access="node")
     async def worker(context: RequestContext, _: None) -> web.Response:
-        return _answer(context, site.worker, ASK_EACH_TIME)
+        return _respond(context, site.worker, REVALIDATE)
 
-    @calls.get("/favicon.ico", "The favicon", {200: str}, access="node")
+    @routes.get("/favicon.ico", "The favicon", {200: str}, access="node")
     async def symbol(context: RequestContext, _: None) -> web.Response:
-        return _answer(context, site.icon, ASK_EACH_TIME)
+        return _respond(context, site.icon, REVALIDATE)
 
-    return tuple(calls)
+    return tuple(routes)
 
 
 def _preloads(context: RequestContext, timeline: str) -> str:
@@ -349,7 +351,7 @@ def _preloads(context: RequestContext, timeline: str) -> str:
                 wanted[timeline] = f'as="fetch" crossorigin media="{_WIDER_THAN_A_PHONE}"'
         elif pictures:
             picture = pictures[min(pictures)]
-            if sum(map(len, state.spaces.pieces_of(picture))) <= MAX_PRELOADED_PICTURE_BYTES:
+            if sum(map(len, state.spaces.chunks_of(picture))) <= MAX_PRELOADED_PICTURE_BYTES:
                 query = urlencode({"floor": picture.floor, "revision": picture.revision})
                 wanted[f"/api/v1/spaces/{quote(space.id)}/picture?{query}"] = 'as="image"'
     return "\n".join(f'<link rel="preload" href="{escape(path)}" {how}>' for path, how in wanted.items())
@@ -403,13 +405,13 @@ def document_call(document: object) -> Endpoint:
     """`/openapi.json`."""
     file = File.of(msgspec.json.encode(document), _TYPES[".json"])
 
-    calls = Routes()
+    routes = Routes()
 
-    @calls.get("/openapi.json", "The API document", {200: dict}, access="node")
+    @routes.get("/openapi.json", "The API document", {200: dict}, access="node")
     async def serve(context: RequestContext, _: None) -> web.Response:
-        return _answer(context, file, ASK_EACH_TIME)
+        return _respond(context, file, REVALIDATE)
 
-    return calls[0]
+    return routes[0]
 
 
 def _html(text: str) -> File:
@@ -424,14 +426,14 @@ def _policy(origins: frozenset[str], script: str = "") -> str:
     )
 
 
-def _answer(
+def _respond(
     context: RequestContext, file: File, keep: str, extra: tuple[tuple[str, str], ...] = ()
 ) -> web.Response:
     body = file.body
     coding: tuple[tuple[str, str], ...] = ()
     if file.compressed is not None and takes_gzip(context.request):
         body, coding = file.compressed, (("Content-Encoding", "gzip"),)
-    answer = content_answer(body, file.media_type, context.services.replica.applied_index)
+    answer = content_response(body, file.media_type, context.services.replica.applied_index)
     answer.headers["Cache-Control"] = keep
     answer.headers["Vary"] = "Accept-Encoding"
     answer.headers["ETag"] = f'"{file.tag}"'

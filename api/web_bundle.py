@@ -87,7 +87,7 @@ class Bundle:
         self._waiting: list[str] = []
         self._add(entry)
         scripts = "\n".join(self._bodies.values())
-        self.words = {path: self._said(path, scripts) for path in self._dictionaries}
+        self.words = {path: self._used_texts(path, scripts) for path in self._dictionaries}
         parts = [
             f"const {_name(path)} = {_json(words if with_words else {})};"
             for path, words in self.words.items()
@@ -136,24 +136,26 @@ class Bundle:
         names = " ".join((found["names"] or f"default as {found['default']}").split()).rstrip(",")
         return f"const {{ {names.replace(' as ', ': ')} }} = {_name(other)};"
 
-    def _said(self, path: str, scripts: str) -> dict[str, Any]:
+    def _used_texts(self, path: str, scripts: str) -> dict[str, Any]:
         words = self._dictionaries[path]
-        said, put_together = frozenset(_QUOTED.findall(scripts)), tuple(_TEMPLATE.findall(scripts))
+        used_keys, put_together = frozenset(_QUOTED.findall(scripts)), tuple(_TEMPLATE.findall(scripts))
         if self._earlier:
             stems = tuple(each for each in put_together if each != self._leaves)
 
             def is_wanted(key: str) -> bool:
                 if self._only_named:
-                    return key in said or not self._is_late(key)
+                    return key in used_keys or not self._is_late(key)
                 short = key.removeprefix(self._leaves)
-                return short == key or any(each in said or each.startswith(stems) for each in (key, short))
+                return short == key or any(
+                    each in used_keys or each.startswith(stems) for each in (key, short)
+                )
 
             taken = {key for each in self._earlier for key in each.words[path]}
             return {key: text for key, text in words.items() if key not in taken and is_wanted(key)}
         return {
             key: text
             for key, text in words.items()
-            if key in said or (key.startswith(put_together) and not self._is_late(key))
+            if key in used_keys or (key.startswith(put_together) and not self._is_late(key))
         }
 
 

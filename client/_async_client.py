@@ -136,7 +136,7 @@ class Client(
             return
         with contextlib.suppress(Unauthenticated):  # the session had already ended
             await self._done("/api/v1/auth/logout", None, self.make_key(), signed=True)
-        self._forget()
+        self._discard()
 
     async def me(self) -> Me:
         """The logged-in user."""

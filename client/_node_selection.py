@@ -46,7 +46,7 @@ def parse_servers(text: str) -> list[str]:
     So `http://127.0.0.1:8001,8002,8003` is three servers. Raises `ServerListError`.
     """
     servers: list[str] = []
-    for part in (piece.strip() for piece in text.split(",")):
+    for part in (chunk.strip() for chunk in text.split(",")):
         if not part:
             continue
         if part.isdigit() and servers:
@@ -191,8 +191,8 @@ class NodeSelection:
 
     # --- who is there ----------------------------------------------------------------------------------
 
-    def learn(self, source: str, members: Mapping[str, str], *, forget: bool = True) -> None:
-        """Record the URL or `host:port` of each member as reported by `source`. `forget` drops discovered
+    def learn(self, source: str, members: Mapping[str, str], *, discard: bool = True) -> None:
+        """Record the URL or `host:port` of each member as reported by `source`. `discard` drops discovered
         members that have left.
 
         A loopback address is accepted only from a server on loopback. From a remote one it would name an
@@ -209,7 +209,7 @@ class NodeSelection:
             if _is_loopback(parts.hostname) and not _is_loopback(source_url.hostname):
                 continue
             known[url] = member
-        if not forget:
+        if not discard:
             known = {url: server.member for url, server in self._servers.items()} | known
         kept = list(known)[:MAX_SERVERS]
         self._servers = {url: self._kept_or_new(url, known[url]) for url in kept}

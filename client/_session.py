@@ -67,9 +67,9 @@ class BaseClient:
         make_key: Callable[[], str] | None = None,
     ) -> None:
         given = parse_servers(servers if isinstance(servers, str) else ",".join(servers))
-        chance = random or Random()  # noqa: S311 - spreads load; keys come from `secrets`
-        self._servers = NodeSelection(given, chance)
-        self._caller = Transport(self._servers, chance, attempt_seconds)
+        rng = random or Random()  # noqa: S311 - spreads load; keys come from `secrets`
+        self._servers = NodeSelection(given, rng)
+        self._caller = Transport(self._servers, rng, attempt_seconds)
         self._deadline_seconds = deadline_seconds
         # An access token acts as a session that is neither stored nor renewed.
         self._session = Session("", token, inf, "", "") if token else session
@@ -144,7 +144,7 @@ class BaseClient:
         cluster = decoded(answer, Cluster)
         members = {member.id: member.url or member.api for member in cluster.members}
         # A node without a leader may be long partitioned: it may add servers to our list, but not remove any.
-        self._servers.learn(answer.server, members, forget=cluster.leader_id is not None)
+        self._servers.learn(answer.server, members, discard=cluster.leader_id is not None)
         self._learn_at = time.monotonic() + LEARN_EVERY_SECONDS
         return cluster
 
@@ -233,7 +233,7 @@ class BaseClient:
 
     def forget_session(self) -> None:
         """The session has ended: keep it no longer."""
-        self._forget()
+        self._discard()
 
     async def _done(self, path: str, body: object, key: str, *, signed: bool) -> Answer:
         encoded = None if body is None else msgspec.json.encode(body)
@@ -335,7 +335,7 @@ class BaseClient:
             try:
                 tokens = decoded(self._accepted(await self._sent(call, gives_up_at)), Tokens)
             except Unauthenticated:
-                self._forget()
+                self._discard()
                 raise
             return self._keep(session.login, tokens)
         finally:
@@ -354,7 +354,7 @@ class BaseClient:
             self._on_session(session)
         return session
 
-    def _forget(self) -> None:
+    def _discard(self) -> None:
         self._session = None
         if self._on_session is not None:
             self._on_session(None)

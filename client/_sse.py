@@ -38,9 +38,9 @@ class MessageReader:
         self._size = 0
         self._id = last_id
 
-    def feed(self, piece: bytes) -> list[ServerSentEvent]:
+    def feed(self, chunk: bytes) -> list[ServerSentEvent]:
         """The messages that are whole with this piece. Raises TooLong."""
-        text = self._decoder.decode(piece)
+        text = self._decoder.decode(chunk)
         if self._after_return and text:
             text = text.removeprefix("\n")
             self._after_return = False

@@ -388,7 +388,7 @@ def _retry_after(headers: Mapping[str, str]) -> float | None:
 
 def _reason(error: BaseException) -> str:
     if isinstance(error, aiohttp.ClientConnectorCertificateError):
-        return f"its certificate is not trusted ({_certificate_mistake(error.certificate_error)})"
+        return f"its certificate is not trusted ({_certificate_error(error.certificate_error)})"
     if isinstance(error, aiohttp.ClientConnectorSSLError):
         return "it does not support HTTPS: try http://"
     if isinstance(error, aiohttp.ClientConnectorDNSError):
@@ -401,6 +401,6 @@ def _reason(error: BaseException) -> str:
     return f"connection lost ({type(error).__name__})"
 
 
-def _certificate_mistake(error: Exception) -> str:
+def _certificate_error(error: Exception) -> str:
     """Why a certificate was refused, in OpenSSL's words; SSL_CERT_FILE names further authorities."""
     return getattr(error, "verify_message", "") or str(error)

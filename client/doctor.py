@@ -63,7 +63,7 @@ async def examine(client: Client) -> Examined:
     """Query every member. Raises Refused for non-administrators, and NoNodeAnswers when none answers."""
     seen = await client.cluster()
     urls = client.member_urls(seen)
-    asked = await asyncio.gather(*(_ask(client, url) for url in urls.values()))
+    asked = await asyncio.gather(*(_request(client, url) for url in urls.values()))
     nodes = dict(zip(urls, asked, strict=True))
     if not any(node.cluster for node in nodes.values()):
         raise NoNodeAnswers({node.url: node.silent_because for node in nodes.values()})
@@ -77,7 +77,7 @@ async def examine(client: Client) -> Examined:
     return Examined(nodes, public_url, fails)
 
 
-async def _ask(client: Client, url: str) -> Node:
+async def _request(client: Client, url: str) -> Node:
     try:
         return Node(url, await client.cluster_as_seen_by(url), await client.diagnosis(url))
     except (NoNodeAnswers, BadAnswer) as error:

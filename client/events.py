@@ -157,10 +157,10 @@ class Events(BaseClient):
                 return
             self._servers.answered(url)
             self._learn_soon(url)
-            async for piece in content.iter_any():
+            async for chunk in content.iter_any():
                 course.well()
                 try:
-                    found = reader.feed(piece)
+                    found = reader.feed(chunk)
                 except TooLong:
                     raise BadAnswer(f"{url}: received a message that is not from a Deskraft node") from None
                 for message in found:

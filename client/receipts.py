@@ -43,7 +43,9 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     known = list(dict.fromkeys([*client.servers, *client.member_urls(seen).values()]))
     reported = dict(
         zip(
-            known, await asyncio.gather(*(_ask(client.cluster_as_seen_by(url)) for url in known)), strict=True
+            known,
+            await asyncio.gather(*(_request(client.cluster_as_seen_by(url)) for url in known)),
+            strict=True,
         )
     )
     answers: dict[str, Cluster] = {}
@@ -82,7 +84,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     return Compared(seen.cluster, at, digests, faults)
 
 
-async def _ask(question: object) -> object:
+async def _request(question: object) -> object:
     try:
         return await question  # type: ignore[misc]  # a coroutine of the client
     except DeskraftError as error:
@@ -90,7 +92,7 @@ async def _ask(question: object) -> object:
 
 
 async def _receipts(client: Client, servers: dict[str, str], index: int) -> dict[str, object]:
-    found = await asyncio.gather(*(_ask(client.receipt(index, server)) for server in servers.values()))
+    found = await asyncio.gather(*(_request(client.receipt(index, server)) for server in servers.values()))
     return dict(zip(servers, found, strict=True))
 
 

@@ -114,14 +114,14 @@ def issue(node_id: str, hosts: tuple[str, ...], folder: Path, days: int) -> None
       deskraft cluster certs issue n4 --host 10.0.0.4 --host n4.example.org
     """
     from deskraft.node.config.cluster_file import member_address
-    from deskraft.node.config.yaml_source import Mistake
+    from deskraft.node.config.yaml_source import ConfigValueError
 
     try:
         for host in hosts:
             bracketed = f"[{host}]" if ":" in host else host
             member_address(node_id, f"{bracketed}:1", f"{bracketed}:2")
-    except Mistake as mistake:
-        raise click.UsageError(mistake.text) from None
+    except ConfigValueError as error:
+        raise click.UsageError(error.text) from None
     _show(_done(lambda: [_authority(folder).issue(node_id, hosts, days)]))
 
 

@@ -170,7 +170,7 @@ def node(
         strange = [name for name, value in both.items() if value is not None and name != "--data-dir"]
         if strange or learner:
             raise click.UsageError(f"{(strange or ['--learner'])[0]} requires --join")
-        _run_founder(
+        _run_initial_member(
             config_path or Path("cluster.yml"), node_id, data_dir, only_check=check, bundled=not unbundled
         )
     if check or unbundled:
@@ -190,7 +190,7 @@ def _survive_signals() -> None:
             signal.signal(number, lambda *_: None)
 
 
-def _run_founder(
+def _run_initial_member(
     config_path: Path, node_id: str, data_dir: Path | None, *, only_check: bool, bundled: bool
 ) -> NoReturn:
     """A member of cluster.yml."""
@@ -212,7 +212,7 @@ def _run_founder(
     no_password = f"set {password_env}: it becomes the administrator's password at the first start"
 
     from deskraft.api.server.join import exists
-    from deskraft.api.server.preflight import start_obstacle
+    from deskraft.api.server.preflight import check_start
     from deskraft.api.server.process import serve
     from deskraft.api.server.watchdog import Watchdog
 
@@ -221,8 +221,8 @@ def _run_founder(
         empty = not os.environ.get(password_env) and not any(folder.rglob(_JOURNAL_FILES))
         if only_check:
             status = runner.run(serve(config, node_id, folder, only_check=True))
-            if status == 0 and (obstacle := start_obstacle(config, node_id, folder)):
-                _refuse(obstacle)
+            if status == 0 and (violation := check_start(config, node_id, folder)):
+                _refuse(violation)
             if status == 0 and empty and not runner.run(exists(config, node_id)):
                 _refuse(no_password)
             if status == 0:
@@ -253,7 +253,7 @@ def _run_joiner(
     from deskraft.client._node_selection import ServerListError, parse_servers
     from deskraft.node.config.cluster_file import ConfigError, bind_address, load_config, member_address
     from deskraft.node.config.keyring import Keyring, SecretError
-    from deskraft.node.config.yaml_source import Mistake
+    from deskraft.node.config.yaml_source import ConfigValueError
 
     try:
         servers = tuple(parse_servers(join))
@@ -261,8 +261,8 @@ def _run_joiner(
         address = replace(member_address(node_id, *addresses), bind_raft=raft, bind_api=api)
         Keyring.load(secret_file)
         file = None if config_path is None else load_config(config_path)
-    except Mistake as mistake:
-        _refuse(f"--{mistake.key}: {mistake.text}")
+    except ConfigValueError as validation_error:
+        _refuse(f"--{validation_error.key}: {validation_error.text}")
     except (ServerListError, SecretError, ConfigError) as error:
         _refuse(str(error))
     joining = Join(servers, node_id, address, data_dir.absolute(), secret_file.absolute(), wants_vote, file)

@@ -92,7 +92,7 @@ class Signals:
         self.count += 1
 
 
-def say(text: str) -> None:
+def log_progress(text: str) -> None:
     """A line of progress."""
     print(f"» {text}", flush=True)
 
@@ -197,7 +197,7 @@ def ensure_secret(path: Path) -> None:
         Keyring.load(path)
     else:
         Keyring.create(path)
-        say(f"made {path}")
+        log_progress(f"made {path}")
 
 
 def ensure_recovery_key(secret_file: Path, path: Path) -> None:
@@ -209,7 +209,9 @@ def ensure_recovery_key(secret_file: Path, path: Path) -> None:
     else:
         key = RecoveryKey.generate()
         write_private(path, f"{key.text}\n".encode())
-        say(f"made {path}, which opens the demo's backups; in production, keep this key away from the nodes")
+        log_progress(
+            f"made {path}, which opens the demo's backups; in production, keep this key away from the nodes"
+        )
     Keyring.add_backup_key(secret_file, key.backup_key)
 
 
@@ -294,7 +296,7 @@ def wait_until_ready(children: list[Child], nodes: Mapping[str, NodeAddress], si
                 raise LaunchError(f"{node_id} {child.ending()}; the end of {child.log}:\n{tail(child.log)}")
             reason = _not_ready_because(nodes[node_id].api)
             if reason is None:
-                say(f"{node_id} is ready")
+                log_progress(f"{node_id} is ready")
                 del waiting[node_id]
             else:
                 reasons[node_id] = reason
@@ -336,7 +338,7 @@ def stop(children: list[Child], signals: Signals) -> bool:
     while alive := [child for child in children if child.process.poll() is None]:
         if time.monotonic() > give_up_at or signals.count > asked:
             for child in alive:
-                say(f"{child.node_id} did not stop; killing it")
+                log_progress(f"{child.node_id} did not stop; killing it")
                 child.process.kill()
                 child.process.wait()
             graceful = False
@@ -344,7 +346,7 @@ def stop(children: list[Child], signals: Signals) -> bool:
     for child in children:
         early = child.process.returncode == -signal.SIGTERM  # it had not begun yet
         if not child.reported and child.process.returncode != 0 and not early:
-            say(f"{child.node_id} {child.ending()}; see {child.log}")
+            log_progress(f"{child.node_id} {child.ending()}; see {child.log}")
             graceful = False
     return graceful
 
@@ -355,9 +357,9 @@ def watch(children: list[Child], signals: Signals) -> None:
         for child in children:
             if child.process.poll() is not None and not child.reported:
                 child.reported = True
-                say(f"{child.node_id} {child.ending()}; the end of {child.log}:\n{tail(child.log)}")
+                log_progress(f"{child.node_id} {child.ending()}; the end of {child.log}:\n{tail(child.log)}")
                 command = " ".join(str(part) for part in child.process.args)  # type: ignore[union-attr]  # a list, above
-                say(f"it is not restarted automatically; to restart it: {command}")
+                log_progress(f"it is not restarted automatically; to restart it: {command}")
         if all(child.reported for child in children):
             raise LaunchError("no node is left")
         time.sleep(POLL_SECONDS)
@@ -425,12 +427,12 @@ def add_example(config: Config, password: str | None) -> None:
     assert sample is not None
     if password is None or config.bootstrap.spaces != sample.spaces:
         return
-    say("adding a sample office with users and bookings")
+    log_progress("adding a sample office with users and bookings")
     servers = [f"http://{node.api}" for node in config.nodes.values()]
     try:
         asyncio.run(furnish(servers, config.bootstrap.admin_login, password))
     except DeskraftError as error:
-        say(f"not all of them could be added: {error}")
+        log_progress(f"not all of them could be added: {error}")
 
 
 def launch(
@@ -442,7 +444,7 @@ def launch(
     refuse_taken_ports(config.nodes)
     if fresh:
         record.remove_nodes()
-        say("removed the data of the nodes")
+        log_progress("removed the data of the nodes")
     if any(needs_migration(config.data_dir / node_id) for node_id in config.nodes):
         raise LaunchError(
             f"{config.data_dir} is in the format of release a7b097a. Convert it, keeping the old files: "
@@ -458,7 +460,7 @@ def launch(
         made_password = secrets.token_urlsafe(PASSWORD_RANDOM_BYTES)
         environment[config.bootstrap.admin_password_env] = made_password
     signals = Signals()
-    say(f"starting {', '.join(config.nodes)}")
+    log_progress(f"starting {', '.join(config.nodes)}")
     children: list[Child] = []
     try:
         for node_id in config.nodes:
@@ -471,14 +473,14 @@ def launch(
             record.ready_once = True
             record.write()
             watch(children, signals)
-        say("stopping")
+        log_progress("stopping")
     except LaunchError:
         if made_password is not None and not record.ready_once:
-            say(f"the generated administrator's password was {made_password}")
+            log_progress(f"the generated administrator's password was {made_password}")
         raise
     finally:
         graceful = stop(children, signals)
-    say("stopped")
+    log_progress("stopped")
     return 0 if graceful else 1
 
 
@@ -486,7 +488,7 @@ def config_or_sample(path: Path) -> Path:
     """The cluster.yml that is meant. In a folder without one the sample is put there, to be looked at and changed."""
     if not path.exists() and path.name == SAMPLE.name and path.parent.is_dir():
         path.write_bytes(SAMPLE.read_bytes())
-        say(f"made {path}")
+        log_progress(f"made {path}")
     return path
 
 

@@ -125,7 +125,7 @@ async def _add_members(client: AsyncClient, servers: Sequence[str]) -> None:
 
 def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> Iterator[Visit]:
     """The bookings of one day: fewer at weekends, and fewer the further ahead it lies."""
-    chance = random.Random(f"{space.id} {day}")  # noqa: S311 - for looks, and the same for a date
+    rng = random.Random(f"{space.id} {day}")  # noqa: S311 - for looks, and the same for a date
     midnight, opens = datetime.combine(day, time(), ZoneInfo(space.timezone)), int(space.opens[:2])
     share = ATTENDANCE[day.weekday()] * (1 - max(0, days_ahead) / (1.3 * DAYS_AHEAD))
     desks = [desk.id for desk in DESKS[space.id] if desk.zone != ROOMS and desk.id != BROKEN]
@@ -135,21 +135,21 @@ def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> 
         start = midnight + timedelta(hours=opens + after_hours)
         return Visit(space.id, seat_id, start, start + timedelta(hours=hours), login, guest)
 
-    present = [(number, login) for number, login in enumerate(logins) if chance.random() < share]
+    present = [(number, login) for number, login in enumerate(logins) if rng.random() < share]
     for number, login in present:
         usual = desks[-1 - number * 4 % len(desks)]
-        seat_id = usual if usual in free and chance.random() < OWN_DESK else chance.choice(free)
+        seat_id = usual if usual in free and rng.random() < OWN_DESK else rng.choice(free)
         free.remove(seat_id)
-        after_hours = chance.choice((0, 1, 1, 1, 2, 2, 3, 5, 6))
-        yield visit(seat_id, after_hours, chance.randint(4, 9 if after_hours < 5 else 7), login)
-    yield visit(chance.choice(free), chance.randint(2, 5), chance.randint(2, 4), "", chance.choice(GUESTS))
+        after_hours = rng.choice((0, 1, 1, 1, 2, 2, 3, 5, 6))
+        yield visit(seat_id, after_hours, rng.randint(4, 9 if after_hours < 5 else 7), login)
+    yield visit(rng.choice(free), rng.randint(2, 5), rng.randint(2, 4), "", rng.choice(GUESTS))
     meetings = [(desk, hour) for desk in DESKS[space.id] if desk.zone == ROOMS for hour in (2, 4, 7, 9)]
-    for (desk, hour), (_, login) in zip(chance.sample(meetings, len(meetings)), present[1::2], strict=False):
-        booked = visit(desk.id, hour, chance.randint(1, 2), login)
+    for (desk, hour), (_, login) in zip(rng.sample(meetings, len(meetings)), present[1::2], strict=False):
+        booked = visit(desk.id, hour, rng.randint(1, 2), login)
         if desk.capacity:
             others = [each for each in logins if each != login]
-            invited = chance.sample(others, chance.randint(1, desk.capacity - 2))
-            guests = [f'"{chance.choice(GUESTS)}"'] if chance.random() < WITH_GUEST else []
+            invited = rng.sample(others, rng.randint(1, desk.capacity - 2))
+            guests = [f'"{rng.choice(GUESTS)}"'] if rng.random() < WITH_GUEST else []
             booked = booked._replace(attendees=(*invited, *guests))
         yield booked
 

@@ -144,7 +144,7 @@ class Driver:
             listen=config.nodes[node_id].listens_raft,
             secret=secret,
             introduce=lambda: self.core.introduction(),
-            judge=lambda introduction: self.core.judge(introduction),
+            check=lambda introduction: self.core.check_admission(introduction),
             on_frame=self._on_frame,
             on_up=self._on_link_up,
             on_down=self._on_link_down,
@@ -336,7 +336,7 @@ class Driver:
         """Once, some time after the start: a cluster is not born without all of its nodes."""
         if self._warn_missing_at is not None and time.monotonic() > self._warn_missing_at:
             self._warn_missing_at = None
-            if waits := core.birth.why_waiting():
+            if waits := core.bootstrap_check.why_waiting():
                 log.warning("%s", waits)
 
     def _check_peers(self, core: Core) -> None:

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from deskraft.node.config.backups import S3_SCHEME, S3Config
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.disk import sync_directory_of
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 SILENT_SECONDS = 30.0  # of the storage, after which a request fails
 RETRIES = 2
 READ_BYTES = 1 << 20
-_FOUNDING_CHARS = 8
+_CLUSTER_ID_CHARS = 8
 _TIME = "%Y%m%dT%H%M%SZ"
 _KEYS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
 
@@ -95,8 +95,8 @@ class Bucket:
             client.fput_object(self._bucket, self._prefix + name, str(part), num_parallel_uploads=1)
         kept = hashlib.sha256()
         try:
-            for piece in self._pieces(name):
-                kept.update(piece)
+            for chunk in self._chunks(name):
+                kept.update(chunk)
         finally:
             if kept.digest() != written:
                 self.remove(name)
@@ -106,14 +106,14 @@ class Bucket:
     def fetch(self, name: str, to: Path) -> None:
         """Download a backup."""
         with to.open("wb") as file:
-            file.writelines(self._pieces(name))
+            file.writelines(self._chunks(name))
 
     def remove(self, name: str) -> None:
         """Also what is gone already."""
         with self._client() as client:
             client.remove_object(self._bucket, self._prefix + name)
 
-    def _pieces(self, name: str) -> Iterator[bytes]:
+    def _chunks(self, name: str) -> Iterator[bytes]:
         with self._client() as client, client.get_object(self._bucket, self._prefix + name) as answer:
             yield from answer.stream(READ_BYTES)
 
@@ -123,8 +123,8 @@ class Bucket:
         config = self._config
         try:
             key_id, secret, token = _credentials(config)
-        except Mistake as mistake:
-            raise StorageError(f"cluster.yml: {mistake.key}: {mistake.text}") from None
+        except ConfigValueError as validation_error:
+            raise StorageError(f"cluster.yml: {validation_error.key}: {validation_error.text}") from None
         import urllib3
         from minio import Minio
         from minio.error import MinioException, S3Error
@@ -157,8 +157,8 @@ def location_of(text: str, s3: S3Config | None) -> Location:
 
 def name_of(head: BackupHead) -> str:
     """Names sort by time. The suffix distinguishes clusters of the same name: the original, a restored copy, one that began on empty disks."""
-    founding = head.placed.configuration.founding[:_FOUNDING_CHARS]
-    return f"{head.cluster}-{head.made_at:{_TIME}}-{head.index}-{founding}.backup"
+    cluster_id = head.placed.configuration.founding[:_CLUSTER_ID_CHARS]
+    return f"{head.cluster}-{head.made_at:{_TIME}}-{head.index}-{cluster_id}.backup"
 
 
 def newest_in(location: Location, cluster: str) -> str:
@@ -171,9 +171,9 @@ def newest_in(location: Location, cluster: str) -> str:
     return max(newest.values(), default="")
 
 
-def backups_in(location: Location, cluster: str, founding: str = "") -> dict[str, int]:
+def backups_in(location: Location, cluster: str, cluster_id: str = "") -> dict[str, int]:
     """The backups of a cluster there, oldest first, and when each was made, in Unix time. Without `founding`: of all that have its name."""
-    whose = re.escape(founding[:_FOUNDING_CHARS]) or r"\w+"
+    whose = re.escape(cluster_id[:_CLUSTER_ID_CHARS]) or r"\w+"
     pattern = re.compile(rf"{re.escape(cluster)}-(\d{{8}}T\d{{6}}Z)-\d+-{whose}\.backup")
     return {
         name: int(datetime.strptime(match[1], _TIME).replace(tzinfo=UTC).timestamp())
@@ -183,32 +183,32 @@ def backups_in(location: Location, cluster: str, founding: str = "") -> dict[str
 
 
 def check_s3(config: S3Config | None) -> None:
-    """Raise `Mistake` unless the package and credentials are there. Nobody is asked."""
+    """Raise `ConfigValueError` unless the package and credentials are there. Nobody is asked."""
     if config is not None:
         _credentials(config)
 
 
 def _credentials(config: S3Config) -> list[str]:
-    """Key id, secret, and a session token or "". Raises `Mistake`, which never quotes the file."""
+    """Key id, secret, and a session token or "". Raises `ConfigValueError`, which never quotes the file."""
     if importlib.util.find_spec("minio") is None:
-        raise Mistake("s3", "needs the package minio; install it with: pip install 'deskraft[s3]'")
+        raise ConfigValueError("s3", "needs the package minio; install it with: pip install 'deskraft[s3]'")
     path = config.credentials_file
     if path is None:
         found = [os.environ.get(name, "") for name in _KEYS]
         if not all(found[:2]):
-            raise Mistake("s3", f"set {_KEYS[0]} and {_KEYS[1]}, or name a credentials_file")
+            raise ConfigValueError("s3", f"set {_KEYS[0]} and {_KEYS[1]}, or name a credentials_file")
         return found
     key, form = "s3.credentials_file", "[default] with aws_access_key_id and aws_secret_access_key expected"
     parser = configparser.ConfigParser(interpolation=None)
     try:
         if path.stat().st_mode & 0o007:
-            raise Mistake(key, f"it is world-readable; run: chmod o-rwx {path}")
+            raise ConfigValueError(key, f"it is world-readable; run: chmod o-rwx {path}")
         parser.read_string(path.read_text(encoding="utf-8"))
     except OSError as error:
-        raise Mistake(key, f"{path} cannot be read: {error.strerror}") from None
+        raise ConfigValueError(key, f"{path} cannot be read: {error.strerror}") from None
     except (configparser.Error, UnicodeError):
-        raise Mistake(key, form) from None
+        raise ConfigValueError(key, form) from None
     found = [parser.get("default", name, fallback="") for name in _KEYS]
     if not all(found[:2]):
-        raise Mistake(key, form)
+        raise ConfigValueError(key, form)
     return found

@@ -31,7 +31,7 @@ from deskraft.node.archive.columns import BATCH_ROWS, NO_PERSON, Batch, batches_
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
-from deskraft.statemachine.archive.settling import cutoff_cell
+from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import Period, day_at, reach_of
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
@@ -205,7 +205,7 @@ class _Parts:
 
 async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
     found = {}
-    for number, user_id in enumerate(list(state.accounts.standings), 1):
+    for number, user_id in enumerate(list(state.accounts.statuses), 1):
         found[person_key(user_id)] = state.accounts.groups_of(user_id)
         if number % SCANNED_A_TURN == 0:
             await asyncio.sleep(0)

@@ -43,7 +43,7 @@ class Step(NamedTuple):
 
 
 def describe_subject(subject: str) -> str:
-    """A timer or a piece of upkeep, in words."""
+    """A timer or a chunk of upkeep, in words."""
     prefix, colon, _ = subject.partition(":")
     return f"the {_TIMER_KINDS.get(prefix + colon, 'unknown')} timer {subject}" if colon else f"the {subject}"
 

@@ -24,7 +24,7 @@ from deskraft.node.raft.program import Program
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES, Failure
 from deskraft.node.replica import (
     ChangeResult,
-    NoRoomError,
+    DiskFullError,
     NotYetError,
     OutcomeUnknownError,
     OverloadedError,
@@ -177,10 +177,10 @@ class Member:
     def _watch(self) -> None:
         self._watching = True
         self._loop.call_later(
-            until_next(IDLE_TICK_SECONDS), self._driver.pipeline.fail_stop, self._end_the_late
+            until_next(IDLE_TICK_SECONDS), self._driver.pipeline.fail_stop, self._expire_requests
         )
 
-    def _end_the_late(self) -> None:
+    def _expire_requests(self) -> None:
         """End what has waited for too long: the core stands still, or the effect is stuck behind a disk that does not answer."""
         self._watching = False
         if not (self._give_up_at or self._readers) or self.failed.done():
@@ -204,7 +204,7 @@ class Member:
             if self._open_read == token:
                 self._open_read = 0
 
-    def _refuse_what_cannot_be(self) -> None:
+    def _require_available(self) -> None:
         """Whatever rests on the disk would wait in vain. Raises UnavailableError."""
         if self._driver.failed.done():
             raise UnavailableError("this node has stopped")
@@ -229,7 +229,7 @@ class Member:
         return self._driver.core.applied_index
 
     @property
-    def founding(self) -> str:
+    def cluster_id(self) -> str:
         """The id that the cluster got at its birth or restore."""
         return self._driver.core.applied_membership.configuration.founding
 
@@ -277,7 +277,7 @@ class Member:
         origin: Origin | None,
     ) -> Outcome:
         """Send the command to the log under a new request id and deadline, and wait for its outcome."""
-        self._refuse_what_cannot_be()
+        self._require_available()
         pipeline = self._driver.pipeline
         if pipeline.congested:
             raise OverloadedError("too many writes are waiting for this node's disk")
@@ -315,7 +315,7 @@ class Member:
 
     async def read_index(self, timeout_seconds: float) -> int:
         """See `Replica.read_index`."""
-        self._refuse_what_cannot_be()
+        self._require_available()
         if not self._open_read:
             if not self._watching:
                 self._watch()
@@ -373,12 +373,12 @@ class Member:
 
     async def change_members(self, change: Change, timeout_seconds: float) -> ChangeResult:
         """See `Replica.change_members`."""
-        self._refuse_what_cannot_be()
+        self._require_available()
         return ChangeResult(await self._operations.change(change, timeout_seconds))
 
     async def transfer_leadership(self, to: str | None, timeout_seconds: float) -> str:
         """See `Replica.transfer_leadership`."""
-        self._refuse_what_cannot_be()
+        self._require_available()
         return await self._operations.transfer(to, timeout_seconds)
 
     async def write_snapshot(self, timeout_seconds: float) -> int:
@@ -488,8 +488,8 @@ class Member:
         if core.leader_id is None:
             if others := sorted(self._driver.other_rules):
                 return f"an incompatible build runs on {', '.join(others)}: install compatible releases on all nodes"
-            return core.birth.why_waiting() or "no leader is known"
-        if not core.state.born:
+            return core.bootstrap_check.why_waiting() or "no leader is known"
+        if not core.state.bootstrapped:
             return "the cluster has not been bootstrapped yet"
         lag = core.guard.commit_index - core.applied_index
         if lag > LAG_LIMIT_ENTRIES:
@@ -501,8 +501,8 @@ class Member:
             and core.now_ms() > core.state.archive.mark.redacted_at_ms + FORGOTTEN_WITHIN_MS
         )
         if (
-            index_is_overdue or self._driver.pipeline.forgetting.is_overdue(core)
-        ) and not self._driver.pipeline.room.low:
+            index_is_overdue or self._driver.pipeline.erasure_tracker.is_overdue(core)
+        ) and not self._driver.pipeline.disk_space.low:
             return "this node still has files with accounts that were erased while it was down"
         return None
 
@@ -550,9 +550,9 @@ class Member:
             read_rounds=core.leader_reads.rounds,
             commands_pending=len(core.requests),
             snapshot_index=self._driver.pipeline.snapshot_index,
-            disk_free_bytes=self._driver.pipeline.room.free_bytes,
-            disk_reserve_bytes=self._driver.pipeline.room.reserve_bytes,
-            disk_low=self._driver.pipeline.room.low,
+            disk_free_bytes=self._driver.pipeline.disk_space.free_bytes,
+            disk_reserve_bytes=self._driver.pipeline.disk_space.reserve_bytes,
+            disk_low=self._driver.pipeline.disk_space.low,
             may_grow=core.may_grow(),
             clock_skew_seconds=core.clock.skew_ms() / 1000,
             archive_rows=core.state.archive.mark.rows,
@@ -593,5 +593,5 @@ def _failure(failure: Failure) -> Exception:
     if failure == "overloaded":
         return OverloadedError("the command could not start in time: too many others are waiting")
     if failure == "no-room":
-        return NoRoomError("fewer than a quorum of the members have enough free disk space")
+        return DiskFullError("fewer than a quorum of the members have enough free disk space")
     return UnavailableError("no leader accepted the command in time")

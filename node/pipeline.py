@@ -8,8 +8,8 @@ A *turn* is: let the core take a step, submit its journal frames, and queue its 
 queue is the *gate*: effects leave, in order, when `synced` says that everything they rest on is durable (F7 in
 `docs/internals/consensus.md`; Ongaro & Ousterhout 2014, figure 2: "updated on stable storage before responding").
 
-What takes more than a turn, writing a snapshot and installing one, is a *sequence*: a generator that yields the next piece of `Work` and
-goes on when that is done. A process may die before, inside and after any piece; so a sequence never cleans up on a disk when it is
+What takes more than a turn, writing a snapshot and installing one, is a *sequence*: a generator that yields the next chunk of `Work` and
+goes on when that is done. A process may die before, inside and after any chunk; so a sequence never cleans up on a disk when it is
 closed (`data_directory.open_storage` does that at the next start), and its order alone must keep the disk readable at every point.
 
 The gate is bounded (`node.storage.disk_watch`): a *congested* member takes no turn and hears nobody until something is durable, as if its
@@ -48,9 +48,9 @@ from deskraft.node.sequences import OnJournal, OnThread, Pause, Sequence, Work
 from deskraft.node.snapshot_transfer import SnapshotFetcher, SnapshotSender
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk import Disk
-from deskraft.node.storage.disk_space import MEASURE_SECONDS, Measured, Room
+from deskraft.node.storage.disk_space import MEASURE_SECONDS, DiskSpace, Measured
 from deskraft.node.storage.disk_watch import DOUBT_SECONDS, LIMITS, PROBE_SECONDS, DiskWatch, Limits
-from deskraft.node.storage.erasure import Forgetting
+from deskraft.node.storage.erasure import ErasureTracker
 from deskraft.node.storage.snapshot_files import (
     CorruptSnapshotError,
     SnapshotHead,
@@ -65,9 +65,9 @@ __all__ = ["OnJournal", "OnThread", "Pause", "Pipeline", "Port", "Sequence", "Wo
 SNAPSHOT_JOURNAL_BYTES = 64 << 20
 # The first one is due at bootstrap: from then on a directory that has lost its journal is not taken for a new one.
 FIRST_SNAPSHOT_ENTRIES = 1
-SNAPSHOT_PAUSE_SECONDS = 0.002  # between two pieces, so that writing one never holds up the loop
-FULL_PIECE_BYTES = 64 << 10
-FULL_PIECE_PAUSE_SECONDS = 0.004  # so that a snapshot takes about a quarter of the loop's time
+SNAPSHOT_PAUSE_SECONDS = 0.002  # between two chunks, so that writing one never holds up the loop
+FULL_CHUNK_BYTES = 64 << 10
+FULL_CHUNK_PAUSE_SECONDS = 0.004  # so that a snapshot takes about a quarter of the loop's time
 WALK_BESIDE_SNAPSHOT_SECONDS = 0.02  # between the steps of a state comparison: the snapshot comes first
 MAX_PAUSE_SECONDS = 0.007
 GAP_POLL_SECONDS = 0.001
@@ -151,12 +151,14 @@ class Pipeline:
         self._monotonic = monotonic
         self.log = opened.log
         self.core = self._port.make_core(opened.journal, opened.state, opened.head)
-        self.room = Room(disk, opened.log.segment_bytes, monotonic, port.alarm)
+        self.disk_space = DiskSpace(disk, opened.log.segment_bytes, monotonic, port.alarm)
         self._space_checked_at = monotonic()  # infinite while somebody looks
-        self.forgetting = Forgetting(disk)
+        self.erasure_tracker = ErasureTracker(disk)
         self.sender = SnapshotSender(disk, self._send_now)
-        self.fetcher = SnapshotFetcher(disk, self._send_now, self.room)
-        self.archive = ArchiveKeeper(port, disk, self.room, lambda: self.core, self._send_now, monotonic)
+        self.fetcher = SnapshotFetcher(disk, self._send_now, self.disk_space)
+        self.archive = ArchiveKeeper(
+            port, disk, self.disk_space, lambda: self.core, self._send_now, monotonic
+        )
         self._installing: SnapshotReceiver | None = None
         self.stopped = False
         self.halted = False  # a snapshot is being installed: the core stands still
@@ -208,7 +210,7 @@ class Pipeline:
 
     def _take_turn(self, core: Core) -> None:
         applied_before = core.applied_index
-        core.step()
+        core.tick()
         self._collect(core)
         if core.propose():
             self._collect(core)
@@ -218,7 +220,7 @@ class Pipeline:
         self._maintain_journal(core)
         self._maintain_snapshots(core)
         self._check_disk_space(core)
-        self.archive.tick(self.forgetting.through_ms)
+        self.archive.tick(self.erasure_tracker.through_ms)
         if (view := core.consistency.take_view()) is not None:
             self._port.run(self._hash_state(core, view))
         if core.alarm != self._alarm:
@@ -418,27 +420,30 @@ class Pipeline:
         entries = core.applied_index - self.snapshot_index
         journal_bytes = self.log.size_bytes - self._journal_bytes_at_snapshot
         if (
-            (core.state.born and not self.snapshot_index and entries >= FIRST_SNAPSHOT_ENTRIES)
+            (core.state.bootstrapped and not self.snapshot_index and entries >= FIRST_SNAPSHOT_ENTRIES)
             or entries >= self._snapshot_every_entries
             or self.snapshot_index < core.state.archive.given_up_at  # new members cannot install an older one
             or (entries > 1 and (journal_bytes >= SNAPSHOT_JOURNAL_BYTES or core.log_is_over_budget()))
         ):
             self.snapshot()
-        elif not self._writing and self.forgetting.is_due(core):
-            self.snapshot(forget=True)
+        elif not self._writing and self.erasure_tracker.is_due(core):
+            self.snapshot(purge=True)
 
-    def snapshot(self, *, forget: bool = False) -> str:
+    def snapshot(self, *, purge: bool = False) -> str:
         """Write a snapshot of what is applied, unless one is under way or nothing is new. What is missing, when the disk has no room for it.
 
-        `forget`: in any case, and nothing older stays on the disk (`node.storage.erasure`).
+        `purge`: in any case, and nothing older stays on the disk (`node.storage.erasure`).
         """
         ready = not (self._writing or self.halted or self.stopped)
-        if not ready or (self.core.applied_index <= max(2, self.snapshot_index) and not forget):
+        if not ready or (self.core.applied_index <= max(2, self.snapshot_index) and not purge):
             return ""
-        shortage = self.room.shortage("a snapshot", self.room.snapshot_bytes) or self.archive.obstacle()
+        shortage = (
+            self.disk_space.shortage("a snapshot", self.disk_space.snapshot_bytes)
+            or self.archive.check_writable()
+        )
         if not shortage:
             self._writing = True
-            self._port.run(self._write_snapshot(forget))
+            self._port.run(self._write_snapshot(purge))
         return shortage
 
     def _check_disk_space(self, core: Core) -> None:
@@ -446,8 +451,8 @@ class Pipeline:
         now = self._monotonic()
         if now >= self._space_checked_at + MEASURE_SECONDS * (4 if core.rests else 1):
             self._space_checked_at = float("inf")
-            self._port.run(self._measure_room())
-        core.reserves.said(core.node_id, self.room.low, now, self.room.free_bytes >> 20)
+            self._port.run(self._measure_disk_space())
+        core.reserves.record(core.node_id, self.disk_space.low, now, self.disk_space.free_bytes >> 20)
         if core.guard.leading and core.may_grow() != self._grows:
             self._grows = not self._grows
             if self._grows:
@@ -457,47 +462,47 @@ class Pipeline:
                     "fewer than a quorum of the members have enough free disk space: writes that add data are rejected"
                 )
 
-    def _measure_room(self) -> Sequence:
-        measured: Measured = yield OnThread(self.room.measure)
-        self.room.note(measured)
+    def _measure_disk_space(self) -> Sequence:
+        measured: Measured = yield OnThread(self.disk_space.measure)
+        self.disk_space.note(measured)
         self._space_checked_at = self._monotonic()
 
-    def _write_snapshot(self, forget: bool) -> Sequence:
+    def _write_snapshot(self, purge: bool) -> Sequence:
         try:
             if not self.halted:
-                yield from self._write_slices(self.core, forget)
+                yield from self._write_slices(self.core, purge)
         finally:
             self._writing = False
 
-    def _write_slices(self, core: Core, forget: bool) -> Sequence:
+    def _write_slices(self, core: Core, purge: bool) -> Sequence:
         self.fetcher.drop_overtaken(core)  # its unfinished file may have the name of ours
         index = core.applied_index
         journal = core.journal
         head = SnapshotHead(
             journal.entry_at(index - 1), journal.entry_at(index), journal.membership_at(index)
         )
-        forgets_ms = settled_ms(journal, core.state, index) if forget else 0
-        repeating = journal.repeating_frame(index - 1) if forget else b""
+        purges_ms = settled_ms(journal, core.state, index) if purge else 0
+        repeating = journal.repeating_frame(index - 1) if purge else b""
         if not self.log.takes(repeating):
             return  # very much is under way; soon there is less
         frozen = core.state.freeze()
         covered_bytes = core.bytes_since_snapshot
-        if forget:
+        if purge:
             self._submit_frames(core)  # the frame repeats what they say
             last_index = journal.last_index
             yield OnJournal(lambda: self.log.begin_anew(repeating, last_index))
         if not (yield from self.archive.store(frozen.archive, frozen.archive.rows)):
             return
-        redacts = forget and core.state.archive.mark.redacted_at_ms > self.forgetting.through_ms
+        redacts = purge and core.state.archive.mark.redacted_at_ms > self.erasure_tracker.through_ms
         if redacts and not (yield from self.archive.redact(lambda: self.halted)):
             return
         # Turns continue while the disk is slow or hangs.
         writer: SnapshotWriter = yield OnThread(lambda: SnapshotWriter(self._disk, head, frozen))
-        while (piece := writer.next_piece()) is not None:
-            if piece:
-                yield OnThread(partial(writer.write, piece))
+        while (chunk := writer.next_chunk()) is not None:
+            if chunk:
+                yield OnThread(partial(writer.write, chunk))
             yield from self._pause(
-                FULL_PIECE_PAUSE_SECONDS if len(piece) >= FULL_PIECE_BYTES else SNAPSHOT_PAUSE_SECONDS
+                FULL_CHUNK_PAUSE_SECONDS if len(chunk) >= FULL_CHUNK_BYTES else SNAPSHOT_PAUSE_SECONDS
             )
             if self.halted:
                 writer.abandon()  # a newer one is about to be installed
@@ -509,12 +514,12 @@ class Pipeline:
         self.snapshots_written += 1
         core.on_snapshot_written(covered_bytes)
         # A peer that is fetching a snapshot with erased data restarts with this one.
-        held = self._held = set() if forget else self.sender.held_indexes(core, self._monotonic())
-        if self.room.snapshot_bytes >= LARGE_SNAPSHOT_BYTES and not forget:
+        held = self._held = set() if purge else self.sender.held_indexes(core, self._monotonic())
+        if self.disk_space.snapshot_bytes >= LARGE_SNAPSHOT_BYTES and not purge:
             yield OnThread(lambda: data_directory.drop_old_snapshots(self._disk, held))
-        yield OnJournal((lambda: self._forget(forgets_ms)) if forget else (lambda: self._drop_old(held)))
+        yield OnJournal((lambda: self._purge(purges_ms)) if purge else (lambda: self._drop_old(held)))
         # A cluster at rest forgets by another snapshot of the same index, which needs the entry before it.
-        core.trim(min([index - 1 if self.forgetting.is_pending(core.state) else index, *held]))
+        core.trim(min([index - 1 if self.erasure_tracker.is_pending(core.state) else index, *held]))
         self._port.note(f"snapshot at entry {index} written")
 
     def _hash_state(self, core: Core, view: FrozenState) -> Sequence:
@@ -546,9 +551,9 @@ class Pipeline:
         # Counted from here: what was kept for the older snapshot must not put off the next one.
         self._journal_bytes_at_snapshot = self.log.size_bytes
 
-    def _forget(self, through_ms: int) -> None:
+    def _purge(self, through_ms: int) -> None:
         data_directory.drop_all_but_newest(self._disk, self.log)
-        self.forgetting.forgotten(through_ms)
+        self.erasure_tracker.forgotten(through_ms)
         self._journal_bytes_at_snapshot = self.log.size_bytes
 
     def _publish_with_archive(self, receiver: SnapshotReceiver, state: State) -> Generator[Work, Any, bool]:

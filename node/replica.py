@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from deskraft.node.archive.reader import ArchiveReader
 
 
-class NoRoomError(UnavailableError):
+class DiskFullError(UnavailableError):
     """Nothing was executed: it would make the state grow, and fewer than a quorum of the members have their reserve of disk."""
 
 
@@ -136,7 +136,7 @@ class Replica(Protocol):
     ) -> Outcome:
         """Carry out one command exactly once and wait until this node has applied it.
 
-        Without `key` the node makes one for its own retries. Raises UnavailableError (NoRoomError, NotYetError), OutcomeUnknownError or
+        Without `key` the node makes one for its own retries. Raises UnavailableError (DiskFullError, NotYetError), OutcomeUnknownError or
         OverloadedError; every answer of the state machine, refusals included, is returned.
         With `origin` (from version 2 on) what it does enters the security log.
         """

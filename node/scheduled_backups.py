@@ -35,7 +35,7 @@ from deskraft.statemachine.state import FrozenState, State
 
 POLL_SECONDS = 5.0
 TRY_AGAIN_SECONDS = 300.0
-PAUSE_SECONDS = 0.002  # after each piece, for everybody else
+PAUSE_SECONDS = 0.002  # after each chunk, for everybody else
 WRITE_BYTES = 1 << 20  # at a time, on another thread
 READ_INDEX_SECONDS = 2.0
 AHEAD_SECONDS = 300  # by which the clock of an earlier leader may have differed
@@ -59,7 +59,7 @@ class BackupHost(Protocol):
         ...
 
     @property
-    def founding(self) -> str:
+    def cluster_id(self) -> str:
         """See `node.member.Member`."""
         ...
 
@@ -182,8 +182,8 @@ class ScheduledBackups:
         )
         try:
             waiting = bytearray()
-            async for piece in backup.stream(head, frozen, backup_keys_of(self._secret), self._segment):
-                waiting += piece
+            async for chunk in backup.stream(head, frozen, backup_keys_of(self._secret), self._segment):
+                waiting += chunk
                 if len(waiting) >= WRITE_BYTES:
                     await asyncio.to_thread(_write, descriptor, bytes(waiting))
                     waiting.clear()
@@ -201,7 +201,7 @@ class ScheduledBackups:
 
     async def _own(self, location: Location) -> dict[str, int]:
         """This cluster's own backups. A name from the future neither puts the next backup off nor counts among those kept."""
-        made = await _blocking(partial(backups_in, location, self._cluster, self._host.founding))
+        made = await _blocking(partial(backups_in, location, self._cluster, self._host.cluster_id))
         latest = self._host.now_ms() // 1000 + AHEAD_SECONDS
         return {name: at for name, at in made.items() if at <= latest}
 

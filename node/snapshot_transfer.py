@@ -1,7 +1,7 @@
 """Snapshots from a leader to a member that is too far behind: a channel of its own beside consensus.
 
 The consensus core never sends a snapshot: it only notices that a peer needs one (F11), and does not see that peer until it has it. The receiver
-asks anew with each piece that has arrived, so the transfer paces itself, and goes on where it stopped after a cut. As much is on its way as the
+asks anew with each chunk that has arrived, so the transfer paces itself, and goes on where it stopped after a cut. As much is on its way as the
 link carries in about WINDOW_SECONDS: more would hold up heartbeats, and a slow link would be taken for dead. Less would leave a distant one idle.
 On a fast link MAX_BYTES_PER_SECOND is the limit.
 
@@ -24,19 +24,19 @@ from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.messages import Message, SnapshotChunk, SnapshotOffer, SnapshotWant
 from deskraft.node.storage import snapshot_files
 from deskraft.node.storage.disk import Disk
-from deskraft.node.storage.disk_space import Room
+from deskraft.node.storage.disk_space import DiskSpace
 
-CHUNK_BYTES = 256 << 10  # the largest piece, and the first
+CHUNK_BYTES = 256 << 10  # the largest chunk, and the first
 MIN_CHUNK_BYTES = 8 << 10
 MAX_CHUNKS_UNDER_WAY = 4
 WINDOW_SECONDS = 0.5
-# On a fast link, reading and signing pieces would take all of the leader's event loop. The receiver loads a snapshot more slowly than this.
+# On a fast link, reading and signing chunks would take all of the leader's event loop. The receiver loads a snapshot more slowly than this.
 MAX_BYTES_PER_SECOND = 32 << 20
 BURST_SECONDS = 0.002
 # After the first offer that nobody answers; doubled for each further one, up to the most.
 OFFER_AGAIN_SECONDS = 1.0
 MAX_OFFER_AGAIN_SECONDS = 16.0
-HOLD_SECONDS = 300.0  # since a peer last asked for a piece: the longest cut, and the longest installation, that needs no new beginning
+HOLD_SECONDS = 300.0  # since a peer last asked for a chunk: the longest cut, and the longest installation, that needs no new beginning
 # Of the log, kept in memory behind what is being fetched.
 MAX_HELD_ENTRIES = 200_000
 MAX_HELD_BYTES = 256 << 20  # beyond it: a member that fetches too slowly starts over with a newer snapshot
@@ -52,19 +52,19 @@ class _Fetch:
         self.next_offset_bytes = offset_bytes
         self._arrived_bytes = offset_bytes
         self._window_bytes = CHUNK_BYTES
-        self.throttled = False  # the next piece waits for `paced_until`, not for the peer
+        self.throttled = False  # the next chunk waits for `paced_until`, not for the peer
         self.paced_until = now
         # Those on their way: where each ends, and when it was sent.
-        self._pieces: deque[tuple[int, float]] = deque()
+        self._chunks: deque[tuple[int, float]] = deque()
 
     def want(self, offset_bytes: int, now: float) -> None:
-        """The peer has everything before that offset. How long the last piece took says how much may be on its way."""
+        """The peer has everything before that offset. How long the last chunk took says how much may be on its way."""
         sent_at = self.wanted_at if self.offered_again else None
-        while self._pieces and self._pieces[0][0] <= offset_bytes:
-            sent_at = self._pieces.popleft()[1]
+        while self._chunks and self._chunks[0][0] <= offset_bytes:
+            sent_at = self._chunks.popleft()[1]
         if self.offered_again or offset_bytes < self._arrived_bytes:  # the latter: it has restarted
             self.offered_again = False
-            self._pieces.clear()
+            self._chunks.clear()
             self.next_offset_bytes = offset_bytes
         if sent_at is not None and now - sent_at > WINDOW_SECONDS:
             self._window_bytes = max(self._window_bytes // 2, MIN_CHUNK_BYTES)
@@ -75,22 +75,22 @@ class _Fetch:
         self._arrived_bytes = offset_bytes
         self.wanted_at = now
 
-    def next_piece_bytes(self) -> int:
+    def next_chunk_bytes(self) -> int:
         """How much to send now; 0: enough is on its way."""
-        piece_bytes = min(self._window_bytes, CHUNK_BYTES)
+        chunk_bytes = min(self._window_bytes, CHUNK_BYTES)
         on_the_way_bytes = self.next_offset_bytes - self._arrived_bytes
-        return piece_bytes if on_the_way_bytes + piece_bytes <= self._window_bytes else 0
+        return chunk_bytes if on_the_way_bytes + chunk_bytes <= self._window_bytes else 0
 
     def sent(self, size_bytes: int, now: float) -> None:
-        """The next piece is on its way."""
+        """The next chunk is on its way."""
         self.next_offset_bytes += size_bytes
         self.paced_until = max(self.paced_until, now) + size_bytes / MAX_BYTES_PER_SECOND
-        self._pieces.append((self.next_offset_bytes, now))
+        self._chunks.append((self.next_offset_bytes, now))
 
     @property
     def complete(self) -> bool:
         """Whether nothing is on its way."""
-        return not self._pieces
+        return not self._chunks
 
 
 class _Offer(NamedTuple):
@@ -132,7 +132,7 @@ class SnapshotSender:
         return fetch.name if core.journal.first_index <= snapshot_files.index_of(fetch.name) else names[-1]
 
     def tick(self, core: Core, now: float) -> None:
-        """Offer a snapshot to each peer that needs one and is not fetching, and send pieces that have waited for the rate limit."""
+        """Offer a snapshot to each peer that needs one and is not fetching, and send chunks that have waited for the rate limit."""
         for peer_id in sorted(core.guard.needs_snapshot):
             if peer_id not in core.linked:
                 self._offers.pop(peer_id, None)  # no transfer is in progress
@@ -140,7 +140,7 @@ class SnapshotSender:
             offer = self._offers.get(peer_id)
             if offer is not None and now < offer.again_at:
                 if (fetch := self._fetches.get(peer_id)) and fetch.throttled:
-                    self._send_pieces(core, peer_id, fetch, now)
+                    self._send_chunks(core, peer_id, fetch, now)
                 continue
             names = snapshot_files.published(self._disk)
             if not names:
@@ -163,7 +163,7 @@ class SnapshotSender:
             )
 
     def on_want(self, core: Core, peer_id: str, message: SnapshotWant, now: float) -> None:
-        """Send the next pieces, or let entries follow when the peer has them all."""
+        """Send the next chunks, or let entries follow when the peer has them all."""
         if peer_id not in core.guard.needs_snapshot or message.name not in snapshot_files.published(
             self._disk
         ):
@@ -175,15 +175,15 @@ class SnapshotSender:
             fetch = self._fetches[peer_id] = _Fetch(message.name, message.offset_bytes, now)
         fetch.want(message.offset_bytes, now)
         self._offers[peer_id] = _Offer(now + OFFER_AGAIN_SECONDS, OFFER_AGAIN_SECONDS)
-        self._send_pieces(core, peer_id, fetch, now)
+        self._send_chunks(core, peer_id, fetch, now)
 
-    def _send_pieces(self, core: Core, peer_id: str, fetch: _Fetch, now: float) -> None:
-        while piece_bytes := fetch.next_piece_bytes():
+    def _send_chunks(self, core: Core, peer_id: str, fetch: _Fetch, now: float) -> None:
+        while chunk_bytes := fetch.next_chunk_bytes():
             fetch.throttled = fetch.paced_until > now + BURST_SECONDS
             if fetch.throttled:
                 return
             try:
-                data = self._disk.read(fetch.name, fetch.next_offset_bytes, piece_bytes)
+                data = self._disk.read(fetch.name, fetch.next_offset_bytes, chunk_bytes)
             except FileNotFoundError:
                 del self._fetches[peer_id]  # dropped this moment, on the journal's thread: another is offered
                 return
@@ -202,10 +202,10 @@ class SnapshotFetcher:
     What does not fit on the disk beside the journal's last room is not fetched; it is offered again, and looked at again then.
     """
 
-    def __init__(self, disk: Disk, send: Callable[[str, Message], None], room: Room) -> None:
+    def __init__(self, disk: Disk, send: Callable[[str, Message], None], disk_space: DiskSpace) -> None:
         self._disk = disk
         self._send = send
-        self._room = room
+        self._disk_space = disk_space
         self._receiver: snapshot_files.SnapshotReceiver | None = None
         self.ready: snapshot_files.SnapshotReceiver | None = None
         self.ready_from = ""
@@ -224,7 +224,7 @@ class SnapshotFetcher:
             if receiver is not None:
                 receiver.abandon()
                 self._receiver = None
-            if self._room.shortage("the leader's snapshot", message.size_bytes):
+            if self._disk_space.shortage("the leader's snapshot", message.size_bytes):
                 return
             receiver = self._receiver = snapshot_files.SnapshotReceiver(
                 self._disk, message.name, message.size_bytes
@@ -232,13 +232,13 @@ class SnapshotFetcher:
         self._send(peer_id, SnapshotWant(message.name, receiver.offset_bytes))
 
     def on_chunk(self, peer_id: str, message: SnapshotChunk) -> None:
-        """Keep a piece and ask for the next."""
+        """Keep a chunk and ask for the next."""
         receiver = self._receiver
         if receiver is None or receiver.name != message.name:
             return
         if message.offset_bytes != receiver.offset_bytes:
             return  # sent twice, because an answer was late
-        if self._room.shortage("the leader's snapshot", receiver.size_bytes - receiver.offset_bytes):
+        if self._disk_space.shortage("the leader's snapshot", receiver.size_bytes - receiver.offset_bytes):
             receiver.abandon()  # somebody else has taken the room meanwhile
             self._receiver = None
             return

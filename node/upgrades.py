@@ -33,5 +33,5 @@ def due(core: Core) -> int | None:
     """The version to which this leader should raise the cluster now."""
     state = core.state
     version = state.version + 1
-    held = state.upgrades_held or not state.born
+    held = state.upgrades_held or not state.bootstrapped
     return None if held or version not in state.versions or waits_for(core, version) else version

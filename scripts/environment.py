@@ -72,14 +72,14 @@ def ensure(extras: frozenset[str] = frozenset()) -> Path:
         if stamp.fingerprint == wanted and extras <= installed:
             return PYTHON
         if not _works(PYTHON):
-            say("making .venv")
+            log_progress("making .venv")
             _checked(
                 [sys.executable, "-m", "venv", "--clear", str(VENV)],
                 "the virtual environment could not be made; on Debian and Ubuntu: apt install python3-venv",
             )
         everything = extras | installed
         chosen = "test" if "test" in everything else "run"
-        say(
+        log_progress(
             f"installing what scripts/requirements/{chosen}.txt names into .venv (a minute or two the first time)"
         )
         STAMP.unlink(missing_ok=True)
@@ -108,7 +108,7 @@ def ensure_node_modules() -> None:
         wanted = hashlib.sha256((ROOT / "package-lock.json").read_bytes()).hexdigest()
         if NODE_STAMP.exists() and NODE_STAMP.read_text() == wanted:
             return
-        say("installing the checks of the web page into node_modules")
+        log_progress("installing the checks of the web page into node_modules")
         _checked(
             [str(PYTHON), "-c", _NODE.format("npm"), "ci", "--ignore-scripts", "--no-audit", "--no-fund"],
             "the checks of the web page could not be installed; npm's own words are above. It needs a registry that answers: "
@@ -128,16 +128,16 @@ def ensure_program(name: str, what_for: str, package: str = "") -> None:
     if shutil.which(name) is not None:
         return
     if os.geteuid() == 0 and shutil.which("apt-get") is not None:
-        say(f"installing {name} by apt-get, for {what_for}")
+        log_progress(f"installing {name} by apt-get, for {what_for}")
         quiet = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
         for words in (["update", "-qq"], ["install", "-y", "-qq", "--no-install-recommends", package]):
             subprocess.run(["apt-get", *words], env=quiet, check=False)  # noqa: S603, S607 - the system's own; its words are shown
         if shutil.which(name) is not None:
             return
-    say(f"{name} is missing, for {what_for}; on Debian and Ubuntu: sudo apt-get install {package}")
+    log_progress(f"{name} is missing, for {what_for}; on Debian and Ubuntu: sudo apt-get install {package}")
 
 
-def say(text: str) -> None:
+def log_progress(text: str) -> None:
     """A line of progress."""
     print(f"» {text}", flush=True)
 
@@ -184,7 +184,7 @@ def _locked(folder: Path) -> Iterator[None]:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            say("waiting for another script that is installing")
+            log_progress("waiting for another script that is installing")
             fcntl.flock(descriptor, fcntl.LOCK_EX)
         yield
     finally:

@@ -102,7 +102,7 @@ MEMBERS = "/api/v1/cluster/members"
 HQ = "/api/v1/admin/spaces/hq"
 NOOK = {"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet"], "x": 3, "y": 4}
 CLOSURE = {"first": DATE, "reason": "a pipe has burst"}
-FOUNDERS = {"id": "founders", "name": "Founders"}
+INITIAL_MEMBERS = {"id": "founders", "name": "Founders"}
 ATTIC = {"zone": "attic", "groups": ["founders"], "release_minutes": 1440}
 EVE = {"login": "eve", "password": "a phrase of hers"}
 IN_SPREE = {"space_id": "spree", "seat_id": "W1"}
@@ -200,7 +200,7 @@ SCENARIO = (
     Step("promote", 1, "POST", "/api/v1/admin/users/{eve_id}/promote", user="admin", expect=204),
     Step("demote", 2, "POST", "/api/v1/admin/users/{eve_id}/demote", user="admin", expect=204),
     Step("staff", 0, "POST", "/api/v1/admin/users/{eve_id}/staff", {"staff_of": ["hq"]}, "admin", expect=204),
-    Step("group-made", 1, "POST", "/api/v1/admin/groups", FOUNDERS, "admin", expect=201),
+    Step("group-made", 1, "POST", "/api/v1/admin/groups", INITIAL_MEMBERS, "admin", expect=201),
     Step("group-members", 2, "POST", "/api/v1/admin/groups/founders/members", {"add": ["{eve_id}"]}, "admin", expect=204),
     Step("zone-kept", 0, "PATCH", HQ, {"zone_rules": [ATTIC]}, "admin"),
     Step("reserved", 1, "POST", "/api/v1/bookings", {**BOOKING, "seat_id": "N1"}, "bob", expect=409),
@@ -267,7 +267,7 @@ async def record() -> dict[str, str]:
                     # until the survivor has noticed, and its probes of reads have failed
                     await asyncio.sleep(4.0)
                 for _ in range(MAX_ATTEMPTS):
-                    text = _demo(await _ask(step, cluster, nodes[step.node].url, known), cluster)
+                    text = _demo(await _send_request(step, cluster, nodes[step.node].url, known), cluster)
                     if f":{step.problem}" in text:
                         break
                 if step.name:
@@ -287,7 +287,7 @@ def request_of(step: Step, known: dict[str, str]) -> tuple[str, dict[str, str], 
     return step.path.format_map(known), headers, data
 
 
-async def _ask(step: Step, cluster: ProcessCluster, url: str, known: dict[str, str]) -> str:
+async def _send_request(step: Step, cluster: ProcessCluster, url: str, known: dict[str, str]) -> str:
     known["origin"] = url
     path, headers, data = request_of(step, known)
     async with cluster.session.request(step.method, url + path, data=data, headers=headers) as answer:
@@ -296,7 +296,7 @@ async def _ask(step: Step, cluster: ProcessCluster, url: str, known: dict[str, s
             raise SystemExit(f"{step.method} {path}: {answer.status} instead of {step.expect}: {text}")
         parsed = json.loads(text) if "json" in answer.headers.get("Content-Type", "") else None
         known.update({name: take(parsed, answer.headers) for name, take in step.keep.items()})
-        return _request(step.method, url, path, headers, data) + _answer(answer, text, parsed)
+        return _request(step.method, url, path, headers, data) + _format_response(answer, text, parsed)
 
 
 def _filled(value: Any, known: dict[str, str]) -> Any:
@@ -318,7 +318,7 @@ def _request(method: str, url: str, path: str, headers: dict[str, str], data: st
     return "```http\n" + "\n".join(lines) + "\n```\n\n"
 
 
-def _answer(answer: aiohttp.ClientResponse, text: str, parsed: Any) -> str:
+def _format_response(answer: aiohttp.ClientResponse, text: str, parsed: Any) -> str:
     lines = [f"HTTP/1.1 {answer.status} {answer.reason}"]
     lines += [f"{name}: {answer.headers[name]}" for name in SHOWN_HEADERS if name in answer.headers]
     lines += [_cut_token(f"Set-Cookie: {each}") for each in answer.headers.getall("Set-Cookie", ())]

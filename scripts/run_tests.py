@@ -29,13 +29,18 @@ from environment import (
     node_command,
 )
 
-ROOMS_OF_MEMBERS = [f"tests/{room}" for room in ("chaos", "docs", "integration", "scripts")]
+CLUSTER_TEST_DIRECTORIES = [f"tests/{directory}" for directory in ("chaos", "docs", "integration", "scripts")]
 # Members need a processor as soon as they want one. Pages of one node in memory do not.
 STARTING = ["-m", "members and not nightly", "tests"]
-COMPUTING = ["-m", "not members and not nightly", "tests", *(f"--ignore={path}" for path in ROOMS_OF_MEMBERS)]
+COMPUTING = [
+    "-m",
+    "not members and not nightly",
+    "tests",
+    *(f"--ignore={path}" for path in CLUSTER_TEST_DIRECTORIES),
+]
 COMPUTING_TIMEOUT_SECONDS = 600  # of one test that takes seconds when the machine is its own
 QUICK = [
-    *(f"tests/{room}" for room in ("statemachine", "checking", "scenarios", "node", "docs")),
+    *(f"tests/{directory}" for directory in ("statemachine", "checking", "scenarios", "node", "docs")),
     *("tests/api/test_site.py", "tests/api/test_locales.py", "tests/api/test_browser.py"),
     "tests/scripts/test_types.py",
     *("--ignore=tests/node/transports", "--deselect=tests/docs/test_docs.py::test_the_samples_are_true"),
@@ -43,7 +48,9 @@ QUICK = [
 ]
 FOLLOW_SECONDS = 0.3
 STOP_SECONDS = 10.0
-COVERING = [f"tests/{room}" for room in ("statemachine", "checking", "scenarios", "node", "api", "client")]
+COVERING = [
+    f"tests/{directory}" for directory in ("statemachine", "checking", "scenarios", "node", "api", "client")
+]
 PROGRAMS = {
     "nats-server": "the tests of the broker",
     "chromium": "the tests of the web page",

@@ -28,7 +28,7 @@ class Verdict(NamedTuple):
 
     valid: bool
     closed_zones: dict[str, ZoneRules]
-    breach: Limit | None
+    violation: Limit | None
 
 
 class ApplyContext:

@@ -115,7 +115,7 @@ def _waits_for_space(tables: Tables, rule: Rule, records: list[Struct]) -> bool:
     if rule.takes_dates:
         return bool(changes) or any(tables.waitlist.rechecks.get(space_id) for space_id in spaces)
     if any(isinstance(record, ChangeConsent) for record in records):
-        # A further change catches up as it settles its bookings. But a room's capacity must stay as it is while meetings are judged by it.
+        # A further change catches up as it settles its bookings. But a room's capacity must stay as it is while meetings are checked by it.
         return any(change.shrunk for change in changes)
     return bool(changes)
 

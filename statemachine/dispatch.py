@@ -37,9 +37,9 @@ def grows(command: Command) -> bool:
     return RULES[type(command)].grows
 
 
-def why_not(tables: Tables, envelope: Envelope, rule: Rule) -> Code | None:
+def check_sender(tables: Tables, envelope: Envelope, rule: Rule) -> Code | None:
     """Why the sender may not run this command; None when they may."""
-    if not tables.born and type(envelope.command) is not BirthCluster:
+    if not tables.bootstrapped and type(envelope.command) is not BirthCluster:
         return "not-born"
     if not rule.session:
         return None
@@ -48,7 +48,7 @@ def why_not(tables: Tables, envelope: Envelope, rule: Rule) -> Code | None:
     # The key's scope must be the session's user, so that the actor spends only their own key quota.
     if session is None or session.user_id != user_id or tables.is_expired(session.expires_at_ms):
         return "unauthenticated"
-    if accounts.standings and users.must_change_password(tables, user_id) and not rule.with_one_time_password:
+    if accounts.statuses and users.must_change_password(tables, user_id) and not rule.with_one_time_password:
         return "password-change-needed"
     if not rule.by_token and session.id in accounts.tokens:
         return "forbidden"

@@ -9,7 +9,7 @@ follows a position.
 
 An event's **position** is (index, position): the entry of the log, and the event within it. Events hold records, not bytes: nothing is
 encoded while an entry is applied. Logins and the ids of sessions are left out of what is kept, and when an account is erased its id is
-taken out of everything that was kept before (`forget`): the positions remain, and identify nobody.
+taken out of everything that was kept before (`purge`): the positions remain, and identify nobody.
 
 Erasure costs the same however full the window is: it is noted, and applied to each event as it is read or written to a snapshot.
 """
@@ -90,7 +90,7 @@ class EventLog:
         self._redactions = _Redactions()
         self.lost_through: EventPosition = BEGINNING
         self.last: EventPosition | None = None  # of the newest event that is kept
-        # Calls of `forget` on this member: events cached elsewhere may still name erased users.
+        # Calls of `purge` on this member: events cached elsewhere may still name erased users.
         self.erasures = 0
 
     def __len__(self) -> int:
@@ -142,14 +142,14 @@ class EventLog:
         rows = self._rows
         return bisect_right(range(len(rows)), place, key=lambda at: rows.slice(at, 1)[0][:2])
 
-    def forget(self, user_id: str) -> None:
+    def purge(self, user_id: str) -> None:
         """Remove a user from the events that are kept now."""
         self.erasures += 1
         if self.last is not None:
             self._redactions.users[user_id] = self.last
             self._redactions.users.move_to_end(user_id)
 
-    def forget_before(self, cutoffs: Mapping[str, int]) -> None:
+    def purge_before(self, cutoffs: Mapping[str, int]) -> None:
         """Take their users out of the events about bookings that ended before the cutoff cell of their space. A cutoff only rises."""
         self.erasures += 1
         if self.last is not None:

@@ -62,4 +62,4 @@ class Queries(Tables):
 
     def history_of(self, booking: Booking) -> Sequence[BookingChange]:
         """The changes of a booking, oldest first."""
-        return history.steps_of(self, booking)
+        return history.history_of(self, booking)

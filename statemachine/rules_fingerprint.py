@@ -5,7 +5,7 @@ answers `ok` where the others find the command malformed. So a member and its pe
 
 A released version keeps the text that it was released with (`released.py`); the newest one is open until then.
 
-Types and limits enter the fingerprint automatically (`schemas`). RULES_VERSION covers behaviour: until the newest version is released,
+Types and limits enter the fingerprint automatically (`schemas`). FINGERPRINT_REVISION covers behaviour: until the newest version is released,
 **raise it for any change to what `apply` does, however small**, or to what members rely on in each other.
 `tests/statemachine/test_rules.py` replays a fixed log to catch an omission. After a release, `tests/releases` enforces the released behaviour.
 """
@@ -25,7 +25,7 @@ from deskraft.statemachine.snapshot.codec import Header, Rows, Trailer
 from deskraft.statemachine.snapshot.tables import TABLES
 from deskraft.statemachine.versions import SINCE, VERSION
 
-RULES_VERSION = 16
+FINGERPRINT_REVISION = 16
 FINGERPRINT_BYTES = 8
 
 _BOUNDS = ("gt", "ge", "lt", "le", "multiple_of", "min_length", "max_length", "pattern")
@@ -40,7 +40,7 @@ def fingerprints(versions: range, **more: Any) -> tuple[str, ...]:
 @cache
 def fingerprint(**more: Any) -> str:
     """The fingerprint of the newest rules and of the types `more`, in hexadecimal; the same under every version of Python and msgspec."""
-    text = repr((RULES_VERSION, sorted(schemas(VERSION, **more).items())))
+    text = repr((FINGERPRINT_REVISION, sorted(schemas(VERSION, **more).items())))
     return blake2b(text.encode(), digest_size=FINGERPRINT_BYTES).hexdigest()
 
 

@@ -147,11 +147,11 @@ class State(Queries):
             return context.refuse("busy")
         command = envelope.command
         rule = dispatch.RULES[type(command)]
-        if (obstacle := dispatch.why_not(self, envelope, rule)) is not None:
-            return context.refuse(obstacle)
+        if (violation := dispatch.check_sender(self, envelope, rule)) is not None:
+            return context.refuse(violation)
         lasting, keep_ms = keep_class(envelope.keep_ms)
         if lasting and self.idempotency.keys_left(scope) <= 0:
-            if not self.goes_on_without_keys(scope, command):
+            if not self.is_exempt_from_key_limit(scope, command):
                 return context.refuse("too-many-keys")
             lasting, keep_ms = False, KEEP_NODE_KEY_MS
         if dispatch.is_busy(self, context, envelope, rule):
@@ -168,7 +168,7 @@ class State(Queries):
             self.idempotency.remember(name, terms)
         return outcome
 
-    def goes_on_without_keys(self, scope: str, command: Command) -> bool:
+    def is_exempt_from_key_limit(self, scope: str, command: Command) -> bool:
         """Whether a command is exempt from its scope's limit of idempotency keys; its key is then kept only for the retry window.
 
         Commands that release something are always safe to repeat, and other users must not be able to lock administrators out.

@@ -1,10 +1,10 @@
 """The steps of a log entry: which one is running, and which are left out.
 
-A step is a command, a timer, or a piece of upkeep such as the archive sweep. Its name is `index.position`. The commands of an entry
+A step is a command, a timer, or a chunk of upkeep such as the archive sweep. Its name is `index.position`. The commands of an entry
 have the positions 0, 1, … in their order; timers and upkeep follow, in the order in which they run. (Events are numbered separately.)
 
 When a step raises, `Steps` still describes it, so the node can name it before it stops. `deskraft cluster recover --skip` then replays
-the log with that name in `Steps.skip`. A skipped timer or piece of upkeep would be due again in the next entry, so it is *suspended*:
+the log with that name in `Steps.skip`. A skipped timer or chunk of upkeep would be due again in the next entry, so it is *suspended*:
 its subject enters `Timers.suspended`, which is part of the state, and its rows stay as they are.
 """
 
@@ -46,7 +46,7 @@ class Steps:
         self.context, self._next = context, commands
 
     def upkeep(self, subject: str) -> bool:
-        """Start a timer or a piece of upkeep. False when it must not run."""
+        """Start a timer or a chunk of upkeep. False when it must not run."""
         if subject in self._timers.suspended:
             return False
         self._notify(None)

@@ -1,7 +1,7 @@
 """What an entry does besides its commands: expiry, the rest of an erasure, timers and the archive sweep.
 
 Time comes only from the log: timers fire on an entry's timestamp, never on a local clock. The leader makes an empty entry when
-something is due and no other entry comes (`node/raft/core.py`), and `carry_out` fires the timers due at the stamp of *any* entry,
+something is due and no other entry comes (`node/raft/core.py`), and `fire_timers` fires the timers due at the stamp of *any* entry,
 before its commands: so each fires once, on every member at the same index, under any leader. At most MAX_DUE_PER_ENTRY timers fire in
 one entry, and from version 3 on no more than its work budget allows (`budget.py`); the rest stay due, and the leader proposes another entry.
 """
@@ -12,7 +12,7 @@ from deskraft.statemachine import deferred
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
 from deskraft.statemachine.accounts.users import rules as users
-from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION, allow_upkeep
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.sinks import rules as sinks
@@ -33,9 +33,9 @@ def before_commands(tables: Tables, context: ApplyContext, batch: Batch, payload
     steps = tables.steps
     _clean_up(tables, context)
     allow_upkeep(context, tables.version)
-    carry_out(tables, context)
+    fire_timers(tables, context)
     if tables.now_ms >= tables.archive.mark.sweep_at_ms and steps.upkeep(SWEEP):
-        settling.sweep(tables, payload, len(batch.envelopes))
+        sweep.sweep(tables, payload, len(batch.envelopes))
 
 
 def _clean_up(tables: Tables, context: ApplyContext) -> None:
@@ -88,7 +88,7 @@ def due_ms(tables: Tables) -> int | None:
     return None if first is None else first[0]
 
 
-def carry_out(tables: Tables, context: ApplyContext) -> None:
+def fire_timers(tables: Tables, context: ApplyContext) -> None:
     """Run the handlers of the timers that are due, the earliest first. Features register them with `@timer_handler`."""
     for _ in range(MAX_DUE_PER_ENTRY):
         first = tables.timers.first()

@@ -15,6 +15,6 @@ def is_text(text: str) -> bool:
     return 0 < len(text) <= MAX_TEXT_CHARS
 
 
-def is_user_sound(user_id: str, login: str, login_key: str) -> bool:
+def is_user_valid(user_id: str, login: str, login_key: str) -> bool:
     """Whether a node may have made these."""
     return is_id(user_id) and is_text(login) and is_text(login_key)

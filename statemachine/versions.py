@@ -363,7 +363,7 @@ class UnknownVersionError(Exception):
 
 @cache
 def lags(version: int) -> bool:
-    """Whether this program knows more than that version has. Asked for each message and each piece of a snapshot."""
+    """Whether this program knows more than that version has. Asked for each message and each chunk of a snapshot."""
     return max(SINCE.values(), default=MIN_VERSION) > version
 
 

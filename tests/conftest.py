@@ -26,13 +26,13 @@ settings.load_profile("fixed")
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
-ROOMS_OF_MEMBERS = {"chaos", "docs", "integration", "scripts"}
+CLUSTER_TEST_DIRECTORIES = {"chaos", "docs", "integration", "scripts"}
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Who starts members stands in one of these rooms, or asks for a cluster."""
-    room = item.path.relative_to(Path(__file__).parent).parts[0]
-    if room in ROOMS_OF_MEMBERS or "cluster" in getattr(item, "fixturenames", ()):
+    """Mark the tests that start members: those in these directories, and those that use a cluster."""
+    directory = item.path.relative_to(Path(__file__).parent).parts[0]
+    if directory in CLUSTER_TEST_DIRECTORIES or "cluster" in getattr(item, "fixturenames", ()):
         item.add_marker(pytest.mark.members)
 
 

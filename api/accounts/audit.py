@@ -10,7 +10,7 @@ from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, cursor_position, next_link
-from deskraft.api.core.responses import content_answer, json_answer
+from deskraft.api.core.responses import content_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.user_filters import SUBJECT
 from deskraft.statemachine.accounts.users.rules import is_erased
@@ -18,10 +18,10 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.wire.accounts import AuditRecordView, AuditView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/audit",
     "List the audit log, newest first",
     {200: AuditView},
@@ -44,10 +44,10 @@ async def audit(context: RequestContext, _: None) -> web.Response:
             items.append(_record_view(record, state))
     forgotten = state.audit.count - len(state.audit)
     extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_answer(AuditView(items, forgotten, cursor), context.index, extra=extra)
+    return json_response(AuditView(items, forgotten, cursor), context.index, extra=extra)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/audit/export",
     "Export the audit log, oldest first",
     {200: str},
@@ -61,7 +61,7 @@ async def export_audit(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     found = state.audit.after(context.query.get("after", 0), EXPORTED_RECORDS)
     text = encode_lines([_record_view(record, state) for record in found])
-    answer = content_answer(text, NDJSON, context.index)
+    answer = content_response(text, NDJSON, context.index)
     answer.headers["Cache-Control"] = "no-store"
     return answer
 

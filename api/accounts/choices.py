@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import execute_resolved, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, Name
@@ -15,13 +15,13 @@ from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.people import person_view
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired, staff_of
 from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, SetFavourites, ShowTo
 from deskraft.statemachine.accounts.choices.rules import is_shown
-from deskraft.statemachine.accounts.registration.rules import why_not
+from deskraft.statemachine.accounts.registration.rules import check_registration
 from deskraft.statemachine.limits import MAX_COLLEAGUES, MAX_DEPUTIES, MAX_FAVOURITES
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import (
@@ -65,15 +65,15 @@ class VisibilityBody(Body, frozen=True):
     shown_to: Literal["nobody", "groups", "everybody"]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/favourites", "List my favourite seats", {200: FavouritesView})
+@ROUTES.get("/api/v1/me/favourites", "List my favourite seats", {200: FavouritesView})
 async def get_favourites(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    return json_answer(FavouritesView(favourites_of(state, user.id)), context.index)
+    return json_response(FavouritesView(favourites_of(state, user.id)), context.index)
 
 
 def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
@@ -89,7 +89,7 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
     return views
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/me/favourites",
     "Set my favourite seats",
     {204: None},
@@ -100,16 +100,16 @@ def favourites_of(state: State, user_id: str) -> list[FavouriteView]:
 async def set_favourites(context: RequestContext, body: FavouritesBody) -> web.Response:
     seats = tuple((each.space_id, each.seat_id) for each in body.seats)
     if len(set(seats)) < len(seats):
-        raise Refusal("invalid-body", errors=[("/seats", "contains the same seat twice")])
+        raise ApiError("invalid-body", errors=[("/seats", "contains the same seat twice")])
     state = await context.read_state()
     user_id = context.user_of(state, context.identity()).id
     if any(is_hidden(state, user_id, *seat) for seat in seats):
-        raise Refusal("unknown-seat")
+        raise ApiError("unknown-seat")
     outcome = await submit(context, SetFavourites(seats), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get("/api/v1/me/deputies", "List my deputies, and the people I can book for", {200: DeputiesView})
+@ROUTES.get("/api/v1/me/deputies", "List my deputies, and the people I can book for", {200: DeputiesView})
 async def get_deputies(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
@@ -120,7 +120,7 @@ async def get_deputies(context: RequestContext, _: None) -> web.Response:
         async for each in paced(list(named_by.get(user.id, ())))
         if each in named_by.get(user.id, ())
     ]
-    return json_answer(DeputiesView(deputies_of(state, user.id), represents), context.index)
+    return json_response(DeputiesView(deputies_of(state, user.id), represents), context.index)
 
 
 def deputies_of(state: State, user_id: str) -> list[PersonView]:
@@ -134,7 +134,7 @@ def _person(state: State, user_id: str) -> PersonView:
     return person_view(state.accounts.users[user_id])
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/me/deputies",
     "Set who can book for me",
     {204: None},
@@ -150,22 +150,25 @@ async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Respo
     """
     try:
         return await _name_people(context, body, SetDeputies)
-    except Refusal as refusal:
-        if refusal.code != "user-not-found" or why_not(context.services.replica.state, b"") is None:
+    except ApiError as refusal:
+        if (
+            refusal.code != "user-not-found"
+            or check_registration(context.services.replica.state, b"") is None
+        ):
             raise
         detail = (
             "No user with that login is visible to you. Check the login, or ask them to share where they sit."
         )
-        raise Refusal(refusal.code, detail) from None
+        raise ApiError(refusal.code, detail) from None
 
 
-@CALLS.get("/api/v1/me/colleagues", "The colleagues I follow, and my followers", {200: ColleaguesView})
+@ROUTES.get("/api/v1/me/colleagues", "The colleagues I follow, and my followers", {200: ColleaguesView})
 async def get_colleagues(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
     followers = [_person(state, each) for each in state.accounts.followers.get(user.id, ())]
-    return json_answer(ColleaguesView(colleagues_of(state, user.id), followers), context.index)
+    return json_response(ColleaguesView(colleagues_of(state, user.id), followers), context.index)
 
 
 def colleagues_of(state: State, user_id: str) -> list[PersonView]:
@@ -174,7 +177,7 @@ def colleagues_of(state: State, user_id: str) -> list[PersonView]:
     return [_person(state, each) for each in (() if chosen is None else chosen.colleagues)]
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/me/colleagues",
     "Choose the colleagues I follow",
     {204: None},
@@ -189,10 +192,10 @@ async def set_colleagues(context: RequestContext, body: ColleaguesBody) -> web.R
     """
     try:
         return await _name_people(context, body, Follow)
-    except Refusal as refusal:
+    except ApiError as refusal:
         if refusal.code != "user-not-found":
             raise
-        raise Refusal(refusal.code, "No user with that login shares where they sit with you.") from None
+        raise ApiError(refusal.code, "No user with that login shares where they sit with you.") from None
 
 
 async def _name_people(
@@ -205,20 +208,20 @@ async def _name_people(
         for number, login in enumerate(body.logins):
             try:
                 user = state.user_by_login_key(canonical_login(login)[1])
-            except Refusal:  # not a valid login
+            except ApiError:  # not a valid login
                 user = None
             if user is None or not _may_name(context, state, user.id, command):
                 return None
             if user.id == own_id or user.id in ids:
                 reason = "must not be your own login" if user.id == own_id else "is listed twice"
-                raise Refusal("invalid-body", errors=[(f"/logins/{number}", reason)])
+                raise ApiError("invalid-body", errors=[(f"/logins/{number}", reason)])
             ids.append(user.id)
         return command(tuple(ids))
 
     outcome = await execute_resolved(context, body, build_command, "user-not-found")
     if not outcome.ok:
-        raise refusal_of(context, outcome)
-    return empty_answer(outcome.index)
+        raise error_of(context, outcome)
+    return empty_response(outcome.index)
 
 
 def _may_name(
@@ -235,7 +238,7 @@ def _may_name(
         return False
     own = accounts.users.get(own_id)
     return (
-        why_not(state, b"") is None  # registering reveals it anyway
+        check_registration(state, b"") is None  # registering reveals it anyway
         or (own is not None and own.role == "admin")
         or bool(staff_of(state, own_id))
         or (chosen is not None and user_id in chosen.deputies)
@@ -244,12 +247,12 @@ def _may_name(
     )
 
 
-@CALLS.get("/api/v1/me/visibility", "Who sees where I sit", {200: VisibilityView})
+@ROUTES.get("/api/v1/me/visibility", "Who sees where I sit", {200: VisibilityView})
 async def get_visibility(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    return json_answer(VisibilityView(shown_to(state, user.id)), context.index)
+    return json_response(VisibilityView(shown_to(state, user.id)), context.index)
 
 
 def shown_to(state: State, user_id: str) -> str:
@@ -258,7 +261,7 @@ def shown_to(state: State, user_id: str) -> str:
     return (chosen.shown_to if chosen is not None else "") or "nobody"
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/me/visibility",
     "Set who sees where I sit",
     {204: None},
@@ -269,4 +272,4 @@ def shown_to(state: State, user_id: str) -> str:
 async def set_visibility(context: RequestContext, body: VisibilityBody) -> web.Response:
     command = ShowTo("" if body.shown_to == "nobody" else body.shown_to)
     outcome = await submit(context, command, body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)

@@ -18,8 +18,8 @@ from deskraft.api.auth.access_tokens import hash_of_token
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import covers
 from deskraft.api.auth.tokens import ACCESS_SECONDS
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.factors.checks import must_enrol
 from deskraft.wire.accounts import ClientTokenView
@@ -36,10 +36,10 @@ class ClientCredentials(Struct):
     scope: str = ""
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/token",
     "OAuth client credentials",
     {200: ClientTokenView},
@@ -58,11 +58,11 @@ async def grant(context: RequestContext, _: None) -> web.Response:
     pairs = [each for each in pairs if each[0] in ClientCredentials.__struct_fields__]  # RFC 6749, 3.2
     form, services = dict(pairs), context.services
     if "grant_type" not in form or len(form) < len(pairs):
-        raise _refusal(
+        raise _api_error(
             "invalid_request", "Send a form with grant_type=client_credentials and no duplicate fields."
         )
     if form["grant_type"] != "client_credentials":
-        raise _refusal("unsupported_grant_type", "Only grant_type=client_credentials is supported.")
+        raise _api_error("unsupported_grant_type", "Only grant_type=client_credentials is supported.")
     client_id, secret = _credentials(context.request.headers.get("Authorization", ""), form)
     secret_hash = hash_of_token(secret)
     token = (
@@ -72,24 +72,24 @@ async def grant(context: RequestContext, _: None) -> web.Response:
     if token is None or token.id != client_id or token.expires_at_ms <= now_ms:
         if (named := services.replica.state.accounts.tokens.get(client_id)) is not None:
             context.note_failure("log-in-failed", named.user_id, "wrong-credentials")
-        raise _refusal(
+        raise _api_error(
             "invalid_client",
             "Give the id of a valid access token as client id, and the token as client secret.",
         )
     if must_enrol(services.replica.state, token.user_id):  # others would accept the JWT by its signature
-        raise _refusal("unauthorized_client", "The owner of the token has to add a second factor first.")
+        raise _api_error("unauthorized_client", "The owner of the token has to add a second factor first.")
     scopes = sorted(set(form.get("scope", "").split() or token.scopes))
     if not all(covers(token.scopes, each) for each in scopes):
-        raise _refusal("invalid_scope", f"Request one or more of these scopes: {' '.join(token.scopes)}.")
+        raise _api_error("invalid_scope", f"Request one or more of these scopes: {' '.join(token.scopes)}.")
     if token.has_role and not replace(token, scopes=tuple(scopes)).has_role:
         # `apply` authorises by the stored token, so the JWT would have undeclared administrator rights.
-        raise _refusal(
+        raise _api_error(
             "invalid_scope", "Keep one of the token's admin: scopes, or use a token that has none."
         )
     context.side_write = services.token_uses.note(token)
     scope, seconds = " ".join(scopes), min(ACCESS_SECONDS, token.expires_at_ms // 1000 - now_ms // 1000)
     access = services.access_tokens.issue(token.session, now_ms, scope=scope, seconds=seconds)
-    return json_answer(ClientTokenView(access, "Bearer", seconds, scope), context.index)
+    return json_response(ClientTokenView(access, "Bearer", seconds, scope), context.index)
 
 
 def _credentials(authorization: str, form: dict[str, str]) -> tuple[str, str]:
@@ -104,6 +104,6 @@ def _credentials(authorization: str, form: dict[str, str]) -> tuple[str, str]:
     return unquote_plus(client_id), unquote_plus(secret)
 
 
-def _refusal(error: str, detail: str) -> Refusal:
+def _api_error(error: str, detail: str) -> ApiError:
     code = "unauthenticated" if error == "invalid_client" else "bad-request"
-    return Refusal(code, detail, members={"error": error, "error_description": detail})
+    return ApiError(code, detail, extra_fields={"error": error, "error_description": detail})

@@ -8,7 +8,7 @@ from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.people import DisplayName, display_name_of
-from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.responses import empty_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 
@@ -19,10 +19,10 @@ class DisplayNameBody(Body, frozen=True):
     display_name: DisplayName | None
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/me/display-name",
     "Set my display name",
     {204: None},
@@ -35,7 +35,7 @@ async def set_own(context: RequestContext, body: DisplayNameBody) -> web.Respons
     return await _rename(context, context.identity().user_id, body)
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/admin/users/{user_id}/display-name",
     "Set a user's display name",
     {204: None},
@@ -50,4 +50,4 @@ async def set_for_user(context: RequestContext, body: DisplayNameBody) -> web.Re
 
 async def _rename(context: RequestContext, user_id: str, body: DisplayNameBody) -> web.Response:
     outcome = await submit(context, SetDisplayName(user_id, display_name_of(body.display_name)), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)

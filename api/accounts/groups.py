@@ -7,13 +7,13 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import path_id, refusal_of, require_admin, submit
+from deskraft.api.auth.handlers import error_of, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.people import person_view
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
@@ -46,10 +46,10 @@ class MembersBody(Body, frozen=True, omit_defaults=True):
 
 _NO_GROUP = "There is no such group."
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/admin/groups", "All groups", {200: GroupsView}, problems=("forbidden",))
+@ROUTES.get("/api/v1/admin/groups", "All groups", {200: GroupsView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     members = state.accounts.members
@@ -57,10 +57,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
         GroupView(each.id, each.name, len(members.get(each.id, ())))
         for each in state.accounts.groups.values()
     ]
-    return json_answer(GroupsView(views), context.index)
+    return json_response(GroupsView(views), context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/groups/{group_id}",
     "Get a group and its members",
     {200: MembersView},
@@ -73,10 +73,10 @@ async def get(context: RequestContext, _: None) -> web.Response:
         raise _not_there()
     users = [state.accounts.users[each] for each in state.accounts.members.get(group.id, ())]
     people = [person_view(user) for user in sorted(users, key=lambda user: user.login_key)]
-    return json_answer(MembersView(group.id, group.name, people), context.index)
+    return json_response(MembersView(group.id, group.name, people), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/groups",
     "Create a group",
     {201: GroupView},
@@ -85,12 +85,12 @@ async def get(context: RequestContext, _: None) -> web.Response:
     example={"id": "founders", "name": "Founders"},
 )
 async def create(context: RequestContext, body: GroupBody) -> web.Response:
-    index = (await submit(context, PutGroup(body.id, body.name, new=True), body, translate=_refusal)).index
+    index = (await submit(context, PutGroup(body.id, body.name, new=True), body, translate=_api_error)).index
     location = ("Location", f"/api/v1/admin/groups/{body.id}")
-    return json_answer(GroupView(body.id, body.name, 0), index, status=201, extra=(location,))
+    return json_response(GroupView(body.id, body.name, 0), index, status=201, extra=(location,))
 
 
-@CALLS.patch(
+@ROUTES.patch(
     "/api/v1/admin/groups/{group_id}",
     "Rename a group",
     {204: None},
@@ -100,22 +100,22 @@ async def create(context: RequestContext, body: GroupBody) -> web.Response:
 )
 async def rename(context: RequestContext, body: GroupNameBody) -> web.Response:
     command = PutGroup(_group_id(context), body.name, new=False)
-    outcome = await submit(context, command, body, translate=_refusal)
-    return empty_answer(outcome.index)
+    outcome = await submit(context, command, body, translate=_api_error)
+    return empty_response(outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/groups/{group_id}",
     "Remove a group",
     {204: None},
     problems=("not-found", "group-in-use", "group-has-passes", "forbidden"),
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
-    outcome = await submit(context, RemoveGroup(_group_id(context)), EmptyBody(), translate=_refusal)
-    return empty_answer(outcome.index)
+    outcome = await submit(context, RemoveGroup(_group_id(context)), EmptyBody(), translate=_api_error)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/groups/{group_id}/members",
     "Add or remove members of a group",
     {204: None},
@@ -127,21 +127,21 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
     """All changes apply or none. Existing bookings stay."""
     named = (*body.add, *body.remove)
     if len(set(named)) < len(named):
-        raise Refusal("invalid-body", errors=[("/add", "contains the same user twice")])
+        raise ApiError("invalid-body", errors=[("/add", "contains the same user twice")])
     if len(named) > MAX_GROUP_CHANGES:
-        raise Refusal("invalid-body", errors=[("/add", f"must contain at most {MAX_GROUP_CHANGES} users")])
+        raise ApiError("invalid-body", errors=[("/add", f"must contain at most {MAX_GROUP_CHANGES} users")])
     command = ChangeGroup(_group_id(context), body.add, body.remove)
-    outcome = await submit(context, command, body, translate=_refusal)
-    return empty_answer(outcome.index)
+    outcome = await submit(context, command, body, translate=_api_error)
+    return empty_response(outcome.index)
 
 
-def _refusal(context: RequestContext, outcome: Outcome) -> Refusal:
-    return _not_there() if outcome.code == "unknown-group" else refusal_of(context, outcome)
+def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:
+    return _not_there() if outcome.code == "unknown-group" else error_of(context, outcome)
 
 
 def _group_id(context: RequestContext) -> str:
     return path_id(context, "group_id", "not-found", _NO_GROUP, ascii_only=False)
 
 
-def _not_there() -> Refusal:
-    return Refusal("not-found", _NO_GROUP)
+def _not_there() -> ApiError:
+    return ApiError("not-found", _NO_GROUP)

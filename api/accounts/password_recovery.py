@@ -15,8 +15,8 @@ from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.password_hashing import source_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import MAX_SECRET_CHARACTERS, Body
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
@@ -38,10 +38,10 @@ class ResetBody(Body, frozen=True):
     new_password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/reset",
     "Request a password reset link",
     {202: None},
@@ -49,18 +49,18 @@ CALLS = Routes()
     body=AskResetBody,
     example={"login": "ada"},
 )
-async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
+async def request_reset(context: RequestContext, body: AskResetBody) -> web.Response:
     """Returns 202 for any login. A confirmed address gets a link that works once within 30 minutes, at most five times a day."""
     services = context.services
     try:
         _, login_key = canonical_login(body.login)
-    except Refusal:
+    except ApiError:
         login_key = ""  # not a valid login
     state, now_ms = await context.read_state(), services.replica.now_ms()
     user = state.user_by_login_key(login_key)
     network = services.throttle.name_of_client(context.client.address)
     if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
-        return empty_answer(context.index, status=202)  # a flood of requests writes no log entries
+        return empty_response(context.index, status=202)  # a flood of requests writes no log entries
     reset_id = uuid7(now_ms)
     command = AskReset(
         reset_id, hash_of(services.reset_secrets.new(reset_id)), "" if user is None else user.id, network
@@ -68,10 +68,10 @@ async def ask(context: RequestContext, body: AskResetBody) -> web.Response:
     outcome = await context.execute(
         command, scope=f"reset:{network}", key=context.idempotency_key(), body=body, session_id=""
     )
-    return empty_answer(outcome.index, status=202)
+    return empty_response(outcome.index, status=202)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/reset/confirm",
     "Set a new password with a reset link",
     {204: None},
@@ -89,7 +89,7 @@ async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
     if key is None or state.outcome_of(scope, key) is None:
         pending = state.accounts.resets_by_hash.get(secret_hash)
         if pending is None:
-            raise Refusal("reset-ended")
+            raise ApiError("reset-ended")
         login, source = state.accounts.users[pending.user_id].login, source_of(context.client.address)
         await services.passwords.refuse_weak(
             body.new_password,
@@ -104,5 +104,5 @@ async def confirm(context: RequestContext, body: ResetBody) -> web.Response:
         FinishReset(secret_hash, new_hash), scope=scope, key=key, body=body, session_id=""
     )
     if not outcome.ok:
-        raise Refusal(outcome.code)
-    return empty_answer(outcome.index)
+        raise ApiError(outcome.code)
+    return empty_response(outcome.index)

@@ -22,8 +22,8 @@ from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.people import DisplayName, display_name_of
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import group_names
 from deskraft.api.core.uuid7 import uuid7
@@ -37,7 +37,12 @@ from deskraft.statemachine.accounts.registration.model import (
     Invite,
     WithdrawInvitation,
 )
-from deskraft.statemachine.accounts.registration.rules import asks_for_address, is_good, is_welcome, why_not
+from deskraft.statemachine.accounts.registration.rules import (
+    check_registration,
+    is_good,
+    is_welcome,
+    requires_address,
+)
 from deskraft.statemachine.accounts.users.model import Role
 from deskraft.statemachine.delivery.address_consent.rules import spent_until_ms
 from deskraft.statemachine.delivery.notifications.model import Language
@@ -84,10 +89,10 @@ class AskForInvitationBody(ProvenBody, frozen=True, omit_defaults=True):
     language: Language = "en"
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/auth/options", "List the ways to register and log in", {200: AuthOptionsView}, access="public"
 )
 async def options(context: RequestContext, _: None) -> web.Response:
@@ -101,15 +106,15 @@ async def options(context: RequestContext, _: None) -> web.Response:
     else:
         view = AuthOptionsView(
             rule.registration,
-            asks_for_address(rule),
+            requires_address(rule),
             sends_mail(state),
             providers,
             passkey_host=host_of(context),
         )
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/invitation",
     "Request an invitation by email",
     {202: None},
@@ -125,20 +130,20 @@ async def options(context: RequestContext, _: None) -> web.Response:
     ),
     example={"address": "ada@example.com", "language": "en"},
 )
-async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Response:
+async def request_invitation(context: RequestContext, body: AskForInvitationBody) -> web.Response:
     """Returns 202 whether or not a mail is sent. The link creates one account, with this address confirmed, within an hour."""
     _refuse_odd(body.address)
     services = context.services
     state = await context.read_state()
     rule = state.registration.rule
-    if not asks_for_address(rule):
-        raise Refusal(why_not(state, b"") or "invitation-not-needed")
+    if not requires_address(rule):
+        raise ApiError(check_registration(state, b"") or "invitation-not-needed")
     if not is_welcome(rule, body.address):
-        raise Refusal("address-not-welcome")
+        raise ApiError("address-not-welcome")
     require_proof(context, body.proof, f"mail:{body.address}")
     now_ms, network = services.replica.now_ms(), services.throttle.name_of_client(context.client.address)
     if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
-        return empty_answer(context.index, status=202)  # repeated requests add no log entries
+        return empty_response(context.index, status=202)  # repeated requests add no log entries
     invitation_id = uuid7(now_ms)
     secret_hash = hash_of(services.invitation_secrets.new(invitation_id))
     outcome = await context.execute(
@@ -148,10 +153,10 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
         body=body,
         session_id="",
     )
-    return empty_answer(outcome.index, status=202)
+    return empty_response(outcome.index, status=202)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/invitations",
     "Create an invitation",
     {201: InvitationView},
@@ -175,16 +180,16 @@ async def ask(context: RequestContext, body: AskForInvitationBody) -> web.Respon
 async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     state, _user = await require_admin(context)
     if body.uses > 1 and (body.role == "admin" or body.address is not None):
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[("/uses", "must be 1 when inviting an administrator or sending an email")]
         )
     name = display_name_of(body.display_name)
     if body.uses > 1 and (body.staff_of or name):
-        raise Refusal("invalid-body", errors=[("/uses", "must be 1 when inviting staff or setting a name")])
+        raise ApiError("invalid-body", errors=[("/uses", "must be 1 when inviting staff or setting a name")])
     if body.address is not None:
         _refuse_odd(body.address)
         if not sends_mail(state):
-            raise Refusal("no-mail")
+            raise ApiError("no-mail")
     services = context.services
     invitation_id = uuid7(services.replica.now_ms())
     command = Invite(
@@ -202,10 +207,10 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Invitation)
     view = _view(context, services.replica.state, outcome.result, with_code=True)
-    return json_answer(view, outcome.index, status=201)
+    return json_response(view, outcome.index, status=201)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/invitations", "List valid invitations", {200: InvitationsView}, problems=("forbidden",)
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
@@ -220,10 +225,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
         async for each in paced(list(state.registration.invitations.values()))
         if each.by_user_id and is_good(state, each)
     ]
-    return json_answer(InvitationsView(views), context.index)
+    return json_response(InvitationsView(views), context.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/invitations/{invitation_id}",
     "Withdraw an invitation",
     {204: None},
@@ -232,12 +237,12 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def withdraw(context: RequestContext, _: None) -> web.Response:
     invitation_id = context.request.match_info["invitation_id"][: MAX_ID_CHARS + 1]
     outcome = await submit(context, WithdrawInvitation(invitation_id), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
 def _refuse_odd(address: str) -> None:
     if not is_address(address):
-        raise Refusal("invalid-body", errors=[("/address", "is not a valid email address")])
+        raise ApiError("invalid-body", errors=[("/address", "is not a valid email address")])
 
 
 def _view(

@@ -12,7 +12,7 @@ from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import user_view
 from deskraft.api.core.uuid7 import uuid7
@@ -30,10 +30,10 @@ class ServiceAccountBody(Body, frozen=True):
     role: Role = "user"
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/service-accounts", "Service accounts", {200: ServiceAccountsView}, problems=("forbidden",)
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
@@ -43,10 +43,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
         user = state.accounts.users[each.user_id]
         blocked, held = is_blocked(state, user.id), tokens.tokens_of(state, user.id)
         items.append(ServiceAccountView(user.id, user.login, user.role, each.description, blocked, held))
-    return json_answer(ServiceAccountsView(items), context.index)
+    return json_response(ServiceAccountsView(items), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/service-accounts",
     "Add a service account",
     {201: UserView},
@@ -60,10 +60,10 @@ async def add(context: RequestContext, body: ServiceAccountBody) -> web.Response
     command = AddServiceAccount(user_id, *canonical_login(body.login), body.role, body.description)
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, User)
-    return json_answer(user_view(outcome.result), outcome.index, status=201)
+    return json_response(user_view(outcome.result), outcome.index, status=201)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/service-accounts/{user_id}",
     "Remove a service account",
     {204: None},
@@ -74,10 +74,10 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     """Its tokens end and its own bookings are cancelled. Bookings that it made for others stay."""
     command = RemoveServiceAccount(tokens.service_in_path(context))
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-CALLS.post(
+ROUTES.post(
     "/api/v1/admin/service-accounts/{user_id}/tokens",
     "Create a token for a service account",
     {201: NewAccessTokenView},
@@ -94,7 +94,7 @@ CALLS.post(
     step_up="log",
     example={"name": "Lights", "scopes": ["bookings:read"], "expires_in_days": 90},
 )(tokens.make)
-CALLS.delete(
+ROUTES.delete(
     "/api/v1/admin/service-accounts/{user_id}/tokens/{token_id}",
     "Revoke a token of a service account",
     {204: None},

@@ -23,8 +23,8 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.node.config import oidc
 from deskraft.node.config.oidc_presets import DEFAULT_SCOPES, PRESETS
@@ -103,10 +103,10 @@ class AdmitBody(Body, frozen=True, omit_defaults=True):
     ] = False
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/admin/sso", "The settings of single sign-on", {200: SsoView}, problems=("forbidden",))
+@ROUTES.get("/api/v1/admin/sso", "The settings of single sign-on", {200: SsoView}, problems=("forbidden",))
 async def show(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     applicants = [
@@ -127,10 +127,10 @@ async def show(context: RequestContext, _: None) -> web.Response:
     ]
     providers = [_view(context, each) for each in state.sso.providers.values()]
     presets = [convert({"id": name, **each._asdict()}, PresetView) for name, each in PRESETS.items()]
-    return json_answer(SsoView(providers, named, applicants, presets), context.index)
+    return json_response(SsoView(providers, named, applicants, presets), context.index)
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/admin/sso/providers/{provider}",
     "Add or change an identity provider",
     {200: SavedProviderView},
@@ -148,9 +148,9 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
     state, _user = await require_admin(context)
     provider_id = path_id_or_empty(context, "provider")
     if not oidc.PROVIDER_ID.fullmatch(provider_id):
-        raise parameter_refusal("provider", f"must be {oidc.PROVIDER_ID_RULE}")
+        raise parameter_error("provider", f"must be {oidc.PROVIDER_ID_RULE}")
     if not oidc.ISSUER.fullmatch(body.issuer):
-        raise Refusal(
+        raise ApiError(
             "invalid-body",
             f"The issuer must be {oidc.ISSUER_RULE}.",
             errors=[("/issuer", f"must be {oidc.ISSUER_RULE}")],
@@ -174,11 +174,13 @@ async def put(context: RequestContext, body: ProviderBody) -> web.Response:
     if before is None or before.issuer == body.issuer:  # another one is refused by the rule
         warning = await _check_issuer(context, body.issuer, is_new=before is None)
     outcome = await submit(context, PutProvider(provider), body)
-    return json_answer(SavedProviderView(**asdict(_view(context, provider)), warning=warning), outcome.index)
+    return json_response(
+        SavedProviderView(**asdict(_view(context, provider)), warning=warning), outcome.index
+    )
 
 
 async def _check_issuer(context: RequestContext, issuer: str, *, is_new: bool) -> str | None:
-    """A warning, or None. Raises `Refusal` for a wrong new issuer; an existing provider can be changed whatever its issuer answers."""
+    """A warning, or None. Raises `ApiError` for a wrong new issuer; an existing provider can be changed whatever its issuer answers."""
     try:
         async with asyncio.timeout(context.remaining_seconds() * CHECK_SHARE):
             await context.services.features[RelyingParty].discover(issuer)
@@ -189,7 +191,7 @@ async def _check_issuer(context: RequestContext, issuer: str, *, is_new: bool) -
         if "{tenantid}" in why:
             why += "; use the address with your tenant's ID, not `common` or `organizations`"
         if is_new:
-            raise Refusal("invalid-body", f"The issuer is wrong: {why}", errors=[("/issuer", why)]) from None
+            raise ApiError("invalid-body", f"The issuer is wrong: {why}", errors=[("/issuer", why)]) from None
         return f"The issuer is wrong: {why}"
     return None
 
@@ -202,11 +204,11 @@ def _domains(given: tuple[str, ...]) -> tuple[str, ...]:
         if not is_address(f"a@{each}")
     ]
     if errors:
-        raise Refusal("invalid-body", errors=errors)
+        raise ApiError("invalid-body", errors=errors)
     return tuple(dict.fromkeys(domains))
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/sso/providers/{provider}",
     "Remove an identity provider",
     {204: None},
@@ -216,10 +218,10 @@ def _domains(given: tuple[str, ...]) -> tuple[str, ...]:
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Its links and sessions end; accounts stay."""
     outcome = await submit(context, RemoveProvider(path_id_or_empty(context, "provider")), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/sso/providers/{provider}/users/{user_id}",
     "Unlink a user's account",
     {204: None},
@@ -230,10 +232,10 @@ async def unlink(context: RequestContext, _: None) -> web.Response:
     await require_admin(context)
     command = UnlinkIdentity(path_id_or_empty(context, "user_id"), path_id_or_empty(context, "provider"))
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/admin/sso/break-glass",
     "Switch passwords off or on",
     {204: None},
@@ -247,12 +249,12 @@ async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.
     state, _user = await require_admin(context)
     ids = tuple(state.accounts.users_by_login.get(canonical_login(each)[1], "") for each in body.logins)
     if not all(ids):
-        raise Refusal("user-not-found")
+        raise ApiError("user-not-found")
     outcome = await submit(context, SetBreakGlass(ids), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sso/applicants/{applicant_id}/approve",
     "Approve an applicant",
     {204: None},
@@ -273,10 +275,10 @@ async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
         path_id_or_empty(context, "applicant_id"), True, *canonical_login(body.login), body.existing
     )
     outcome = await submit(context, command, body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/sso/applicants/{applicant_id}",
     "Decline an applicant",
     {204: None},
@@ -286,7 +288,7 @@ async def approve(context: RequestContext, body: AdmitBody) -> web.Response:
 async def decline(context: RequestContext, _: None) -> web.Response:
     command = AnswerApplicant(path_id_or_empty(context, "applicant_id"), False, "", "", False)
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
 def _view(context: RequestContext, it: Provider) -> ProviderView:

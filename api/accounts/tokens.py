@@ -14,8 +14,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import BY_SPACE, Scope
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
@@ -41,10 +41,10 @@ class TokenBody(Body, frozen=True, omit_defaults=True):
     ] = ()
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/tokens",
     "Create an access token",
     {201: NewAccessTokenView},
@@ -56,7 +56,7 @@ CALLS = Routes()
 async def make(context: RequestContext, body: TokenBody) -> web.Response:
     """The token is shown only in this response, and in a retry with the same `Idempotency-Key`."""
     if body.space_ids and (unbounded := sorted(set(body.scopes) - BY_SPACE)):
-        raise Refusal(
+        raise ApiError(
             "invalid-body",
             errors=[
                 (
@@ -78,19 +78,21 @@ async def make(context: RequestContext, body: TokenBody) -> web.Response:
     assert isinstance(made, AccessToken)
     secret = secrets.of(made)
     if secret is None:  # a retry after the secret file's line that it was derived from was removed
-        raise Refusal("token-not-found")
+        raise ApiError("token-not-found")
     view = NewAccessTokenView(**asdict(token_view(made)), token=text_of(secret))
-    return json_answer(view, outcome.index, status=201)
+    return json_response(view, outcome.index, status=201)
 
 
-@CALLS.get("/api/v1/me/tokens", "My access tokens", {200: AccessTokensView})
+@ROUTES.get("/api/v1/me/tokens", "My access tokens", {200: AccessTokensView})
 async def list_all(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
-    return json_answer(AccessTokensView(tokens_of(state, context.user_of(state, identity).id)), context.index)
+    return json_response(
+        AccessTokensView(tokens_of(state, context.user_of(state, identity).id)), context.index
+    )
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/me/tokens/{token_id}",
     "Revoke an access token",
     {204: None},
@@ -100,7 +102,7 @@ async def revoke(context: RequestContext, _: None) -> web.Response:
     token_id = context.request.match_info["token_id"][: MAX_ID_CHARS + 1]
     command = RevokeToken(token_id, service_in_path(context))
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
 def service_in_path(context: RequestContext) -> str:

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from deskraft.api.auth.rights import acting_user, acts_as_staff, acts_for, may_see
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.replica import Replica
 from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.archive.answers import answer_to
+from deskraft.statemachine.archive.results import archived_result
 from deskraft.statemachine.archive.rows import booking_of, series_of
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BasketResult
@@ -39,7 +39,7 @@ async def find_bookings(replica: Replica, ids: Sequence[str]) -> list[Booking]:
 async def visible_booking(
     replica: Replica, user: User, booking_id: str, *, attended: bool = False
 ) -> Booking:
-    """A booking that the caller may see; with `attended` also one that they are invited to. Raises `Refusal`."""
+    """A booking that the caller may see; with `attended` also one that they are invited to. Raises `ApiError`."""
     state = replica.state
     if attended and (meeting := state.meetings.by_booking.get(booking_id)) and meeting.member(user.id):
         return state.bookings.by_id[booking_id]
@@ -47,7 +47,7 @@ async def visible_booking(
         iter(await find_bookings(replica, [booking_id])), None
     )
     if booking is None or not may_see(state, user, booking):
-        raise Refusal("booking-not-found")
+        raise ApiError("booking-not-found")
     return booking
 
 
@@ -62,24 +62,24 @@ async def find_series(replica: Replica, series_id: str) -> Series | None:
 
 
 async def visible_series(replica: Replica, user: User, series_id: str) -> Series:
-    """A series that the caller may see, as they may see its bookings. Raises `Refusal`."""
+    """A series that the caller may see, as they may see its bookings. Raises `ApiError`."""
     series = await find_series(replica, series_id)
     if series is None:
-        raise Refusal("series-not-found")
+        raise ApiError("series-not-found")
     if not acts_for(replica.state, user, series.user_id):
         last = await find_bookings(replica, series.booking_ids[-1:])
         if not any(acts_as_staff(replica.state, user, each.space_id) for each in last):
-            raise Refusal("series-not-found")
+            raise ApiError("series-not-found")
     return series
 
 
 async def completed(replica: Replica, session_id: str, command: Command, outcome: Outcome) -> Outcome:
-    """An outcome that this node has applied, with what only the archive knows. Raises `Refusal`."""
+    """An outcome that this node has applied, with what only the archive knows. Raises `ApiError`."""
     state, result = replica.state, outcome.result
     if outcome.code == "not-live":
         session = state.accounts.session(session_id)
         if session is None:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         return await _resolved(replica, acting_user(state, session), command, outcome)
     # Archived since the first answer under this key.
     if isinstance(result, Booking) and result.id not in state.bookings.by_id:
@@ -92,7 +92,7 @@ async def _resolved(replica: Replica, user: User, command: Command, outcome: Out
     if isinstance(command, CancelSeries):
         series = await visible_series(replica, user, command.series_id)
         if command.from_booking_id not in ("", *series.booking_ids):
-            raise Refusal("booking-not-found")
+            raise ApiError("booking-not-found")
         return replace(outcome, code="ok", result=BasketResult(()))
     if isinstance(command, SetAttendees):
         await visible_booking(replica, user, command.booking_id)
@@ -100,11 +100,11 @@ async def _resolved(replica: Replica, user: User, command: Command, outcome: Out
     if not isinstance(
         command, CancelBooking | CheckIn | WriteNote | AnswerRequest | MoveBooking | EndBooking
     ):
-        raise Refusal("booking-not-found")  # a repeated move, for which no command could be made
+        raise ApiError("booking-not-found")  # a repeated move, for which no command could be made
     booking = await visible_booking(
         replica, user, command.want.booking_id if isinstance(command, MoveBooking) else command.booking_id
     )
-    code = answer_to(
+    code = archived_result(
         command, booking, replica.now_ms(), is_staff=acts_as_staff(replica.state, user, booking.space_id)
     )
     return replace(outcome, code=code, result=booking if code == "ok" else None)

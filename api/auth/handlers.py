@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.serializers import group_names, views_of
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
@@ -31,12 +31,12 @@ _IMPOSSIBLE = JoinWaitlist("", BookSeat("", "", "", 0, 0, DayGrid("", 1, ())))
 
 
 async def require_admin(context: RequestContext) -> tuple[State, User]:
-    """The state to read and the calling administrator. Raises `Refusal`."""
+    """The state to read and the calling administrator. Raises `ApiError`."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
     if user.role != "admin":
-        raise Refusal("forbidden", "Only administrators may do this.")
+        raise ApiError("forbidden", "Only administrators may do this.")
     return state, user
 
 
@@ -49,7 +49,7 @@ def path_id(
     """
     text = context.request.match_info[name]
     if len(text) > MAX_ID_CHARS or (ascii_only and not text.isascii()):
-        raise Refusal(missing, detail)
+        raise ApiError(missing, detail)
     return text
 
 
@@ -64,11 +64,11 @@ async def submit(
     command: Command,
     body: Body,
     *,
-    translate: Callable[[RequestContext, Outcome], Refusal] | None = None,
+    translate: Callable[[RequestContext, Outcome], ApiError] | None = None,
 ) -> Outcome:
     """Execute a command as the authenticated user, once per idempotency key, and return its successful outcome.
 
-    A refused command raises the `Refusal` that `translate` makes of the outcome; the default is `refusal_of`.
+    A refused command raises the `ApiError` that `translate` makes of the outcome; the default is `error_of`.
     """
     identity = context.identity()
     outcome = await context.execute(
@@ -79,14 +79,14 @@ async def submit(
         session_id=identity.session_id,
     )
     if not outcome.ok:
-        raise (translate or refusal_of)(context, outcome)
+        raise (translate or error_of)(context, outcome)
     return outcome
 
 
 async def _resolve(
     context: RequestContext, build_command: Callable[[State], Command | None], missing_code: str
 ) -> Command:
-    """Build the command, from an up-to-date state if this node's lacks something. Raises `Refusal`."""
+    """Build the command, from an up-to-date state if this node's lacks something. Raises `ApiError`."""
     replica = context.services.replica
     command = build_command(replica.state)
     if command is None:
@@ -95,7 +95,7 @@ async def _resolve(
         context.index = replica.applied_index
         command = build_command(replica.state)
     if command is None:
-        raise Refusal(missing_code)
+        raise ApiError(missing_code)
     return command
 
 
@@ -113,10 +113,10 @@ async def execute_resolved(
     key = context.idempotency_key()
     outcome: Outcome | None = None
     for _ in range(MAX_RESOLUTIONS):
-        refusal: Refusal | None = None
+        refusal: ApiError | None = None
         try:
             command = await _resolve(context, build_command, missing_code)
-        except Refusal as error:
+        except ApiError as error:
             if key is None:
                 raise
             refusal, command = error, _IMPOSSIBLE
@@ -124,7 +124,7 @@ async def execute_resolved(
             outcome = await context.execute(
                 command, scope=identity.user_id, key=key, body=body, session_id=identity.session_id
             )
-        except Refusal as error:
+        except ApiError as error:
             raise refusal if refusal is not None and error.code == "malformed" else error from None
         if outcome.code not in RESOLVED_AGAIN:
             break
@@ -132,7 +132,7 @@ async def execute_resolved(
     return outcome
 
 
-def refusal_of(context: RequestContext, outcome: Outcome, pointer: str = "/items") -> Refusal:
+def error_of(context: RequestContext, outcome: Outcome, pointer: str = "/items") -> ApiError:
     """A refusal with its alternatives, per item when there are several."""
     state = context.services.replica.state
     if isinstance(outcome.result, BasketResult):
@@ -145,14 +145,14 @@ def refusal_of(context: RequestContext, outcome: Outcome, pointer: str = "/items
         ]
         first = next(each for each in outcome.result.items if each.code == outcome.code)
         limit = Limit(first.limit, first.until_ms, first.next_cell, first.left, first.groups)
-        detail, members = _limited(outcome.code, limit, state)
-        return Refusal(outcome.code, detail, errors=errors, members=members | {"items": results})
-    detail, members = "", {}
+        detail, extra_fields = _limited(outcome.code, limit, state)
+        return ApiError(outcome.code, detail, errors=errors, extra_fields=extra_fields | {"items": results})
+    detail, extra_fields = "", {}
     if isinstance(outcome.result, Limit):
-        detail, members = _limited(outcome.code, outcome.result, state)
+        detail, extra_fields = _limited(outcome.code, outcome.result, state)
     if outcome.alternatives:
-        members["alternatives"] = views_of(outcome.alternatives, state)
-    return Refusal(outcome.code, detail, members=members)
+        extra_fields["alternatives"] = views_of(outcome.alternatives, state)
+    return ApiError(outcome.code, detail, extra_fields=extra_fields)
 
 
 def limit_fields(item: ItemResult) -> tuple[int | None, int | None, Instant | None, Instant | None]:
@@ -170,18 +170,18 @@ def _instants(limit: Limit | ItemResult) -> tuple[datetime | None, datetime | No
 def _limited(code: Code, limit: Limit, state: State) -> tuple[str, dict[str, object]]:
     """The detail text and the problem members of a refusal caused by a limit."""
     detail = KINDS[code].detail.replace("`limit`", str(limit.value))
-    members: dict[str, object] = {"limit": limit.value} if limit.value else {}
+    extra_fields: dict[str, object] = {"limit": limit.value} if limit.value else {}
     if limit.left is not None:
-        members["left"] = limit.left
+        extra_fields["left"] = limit.left
         detail = detail.replace("`left`", str(limit.left))
     if names := group_names(state, limit.groups):
-        members["groups"] = names
+        extra_fields["groups"] = names
         detail = f"It is for {', '.join(each.name for each in names)}."
     until, start = _instants(limit)
     if until:
-        members["until"] = until.isoformat()
+        extra_fields["until"] = until.isoformat()
         detail += f" It can be booked from {until:%Y-%m-%d %H:%M} UTC on."
     if start:
-        members["next_start"] = start.isoformat()
+        extra_fields["next_start"] = start.isoformat()
         detail += f" It is allowed for starts from {start:%Y-%m-%d %H:%M} UTC on."
-    return detail, members
+    return detail, extra_fields

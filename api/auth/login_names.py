@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import unicodedata
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 
 MIN_CHARACTERS = 3
 MAX_CHARACTERS = 64
@@ -33,7 +33,7 @@ _LOOK_ALIKES = str.maketrans(
 
 
 def canonical_login(text: str) -> tuple[str, str]:
-    """The login as it is shown, and its unique key. Raises `Refusal("invalid-login")` with the reason."""
+    """The login as it is shown, and its unique key. Raises `ApiError("invalid-login")` with the reason."""
     if len(text) > MAX_RAW_CHARACTERS:
         raise _refuse(f"it has more than {MAX_CHARACTERS} characters")
     login = unicodedata.normalize("NFKC", text).strip()
@@ -58,5 +58,5 @@ def _script(character: str) -> str:
     raise _refuse("it can only have Latin or Cyrillic letters, digits and . _ @ + -")
 
 
-def _refuse(reason: str) -> Refusal:
-    return Refusal("invalid-login", f"The login cannot be used: {reason}.", errors=[("/login", reason)])
+def _refuse(reason: str) -> ApiError:
+    return ApiError("invalid-login", f"The login cannot be used: {reason}.", errors=[("/login", reason)])

@@ -24,11 +24,11 @@ import hmac
 import math
 
 from deskraft.api.core.client_address import address_of, network_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import OutcomeUnknownError, Replica, UnavailableError
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
-from deskraft.statemachine.accounts.login_throttle.rules import FORGET_MS, MAX_COUNT, delay_ms, until_ms
+from deskraft.statemachine.accounts.login_throttle.rules import MAX_COUNT, PURGE_MS, delay_ms, until_ms
 
 UNCOUNTED = 2  # attempts under one key that a node admits without the log
 UNCOUNTED_OF_ADDRESS = 20  # the same for all logins of one address: an office may be behind it
@@ -82,13 +82,13 @@ class Attempt:
         """Whether the client has logged in as this user before."""
         return self.keys[0][0] == "d"
 
-    def to_forget(self) -> tuple[str, ...]:
+    def keys_to_clear(self) -> tuple[str, ...]:
         """The keys under which the log counts failures that a success makes good."""
-        return self._throttle.to_forget(self.keys)
+        return self._throttle.keys_to_clear(self.keys)
 
     def succeeded(self) -> None:
         """The password was right."""
-        self._throttle.forget(self.keys)
+        self._throttle.purge(self.keys)
 
 
 class LoginThrottle:
@@ -107,7 +107,7 @@ class LoginThrottle:
     async def log_in(
         self, login_key: str, address: str | None, device: str | None, timeout_seconds: float
     ) -> Attempt:
-        """Admit an attempt to log in; `device` is a known one's name. Raises `Refusal("too-many-attempts")`."""
+        """Admit an attempt to log in; `device` is a known one's name. Raises `ApiError("too-many-attempts")`."""
         if device is not None:
             return await self._admit((self._name("d", login_key, device),), timeout_seconds)
         network = self._name("n", login_key, network_of(address))
@@ -116,7 +116,7 @@ class LoginThrottle:
         return await self._admit((network, anywhere, any_login), timeout_seconds)
 
     async def confirmation(self, session_id: str, timeout_seconds: float) -> Attempt:
-        """Admit an attempt to name one's own password again, within a session. Raises `Refusal("too-many-attempts")`."""
+        """Admit an attempt to name one's own password again, within a session. Raises `ApiError("too-many-attempts")`."""
         return await self._admit((self._name("d", "session", session_id),), timeout_seconds)
 
     def name_of_client(self, address: str | None) -> str:
@@ -150,7 +150,7 @@ class LoginThrottle:
                 self.end(uncounted, failed=False)
         if not admitted:
             self._refuse_early(keys)
-            raise _refusal(1)  # a concurrent attempt has reset the failure count
+            raise _api_error(1)  # a concurrent attempt has reset the failure count
         return Attempt(self, keys, uncounted)
 
     async def _count(self, command: CountLogIns, timeout_seconds: float) -> bool:
@@ -172,7 +172,7 @@ class LoginThrottle:
         """Refuse without the log what the log would refuse."""
         wait_ms = max(self._until_ms(key) for key in keys) - self._replica.now_ms()
         if wait_ms > 0:
-            raise _refusal(math.ceil(wait_ms / 1000))
+            raise _api_error(math.ceil(wait_ms / 1000))
 
     def _until_ms(self, key: str) -> int:
         """When the next attempt under a key may be made."""
@@ -192,7 +192,7 @@ class LoginThrottle:
         local = self._uncounted.get(key)
         if local is None:
             return 0
-        if local.failed and self._replica.now_ms() - local.last_ms >= FORGET_MS:
+        if local.failed and self._replica.now_ms() - local.last_ms >= PURGE_MS:
             local.failed = 0
         return local.failed if key[0] == "a" else local.count
 
@@ -211,13 +211,13 @@ class LoginThrottle:
             if not local.count:
                 del self._uncounted[key]
 
-    def to_forget(self, keys: tuple[str, ...]) -> tuple[str, ...]:
+    def keys_to_clear(self, keys: tuple[str, ...]) -> tuple[str, ...]:
         """Those of the keys that a log-in makes good and the state counts under."""
         return tuple(
             key for key in keys if key[0] != "a" and key in self._replica.state.accounts.login_failures
         )
 
-    def forget(self, keys: tuple[str, ...]) -> None:
+    def purge(self, keys: tuple[str, ...]) -> None:
         """Forget the failures that only this node knows."""
         for key in keys:
             local = self._uncounted.get(key)
@@ -246,9 +246,9 @@ def _uncounted_under(key: str) -> int:
     return UNCOUNTED_OF_ADDRESS if key[0] == "a" else UNCOUNTED
 
 
-def _refusal(seconds: int) -> Refusal:
+def _api_error(seconds: int) -> ApiError:
     detail = f"Too many log-ins have failed. Try again in {seconds} seconds."
-    return Refusal("too-many-attempts", detail, headers={"Retry-After": str(seconds)})
+    return ApiError("too-many-attempts", detail, headers={"Retry-After": str(seconds)})
 
 
 class DeviceTokens:

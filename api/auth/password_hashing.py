@@ -25,7 +25,7 @@ import argon2
 
 from deskraft.api.auth.password_strength import refuse_weak
 from deskraft.api.core.client_address import address_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 
 HASHING_THREADS = 1
@@ -65,7 +65,7 @@ class _Queue:
         self.count = 0
 
     def add(self, source: Source) -> asyncio.Future[None]:
-        """A place; the future completes when it is its turn. Raises `Refusal("overloaded")`."""
+        """A place; the future completes when it is its turn. Raises `ApiError("overloaded")`."""
         if self.count >= MAX_WAITING:
             self._make_room(source)
         turn: asyncio.Future[None] = asyncio.get_running_loop().create_future()
@@ -116,8 +116,8 @@ class _Queue:
         return True
 
 
-def _overloaded(detail: str = "Too many passwords are being checked. Try again in a moment.") -> Refusal:
-    return Refusal("overloaded", detail)
+def _overloaded(detail: str = "Too many passwords are being checked. Try again in a moment.") -> ApiError:
+    return ApiError("overloaded", detail)
 
 
 class PasswordHasher:
@@ -154,13 +154,13 @@ class PasswordHasher:
         )
 
     async def hash(self, password: str, timeout_seconds: float, source: Source) -> str:
-        """An argon2id string. Raises `Refusal("overloaded")`."""
+        """An argon2id string. Raises `ApiError("overloaded")`."""
         return await self._run(lambda: self._argon2.hash(password), timeout_seconds, source)
 
     async def verify(
         self, password: str, password_hash: str | None, timeout_seconds: float, source: Source
     ) -> bool:
-        """Whether the password matches; None stands for an unknown login. Raises `Refusal("overloaded")`."""
+        """Whether the password matches; None stands for an unknown login. Raises `ApiError("overloaded")`."""
         return await self._run(lambda: self._verify(password, password_hash), timeout_seconds, source)
 
     def is_outdated(self, password_hash: str) -> bool:

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from zxcvbn import zxcvbn
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.authentication import is_breached
 
 MIN_CHARACTERS = 8
@@ -24,7 +24,7 @@ MAX_CHARACTERS = 128
 MAX_BYTES = 1024
 MIN_GUESSES = 1_000_000
 # Further characters only add strength, and the time taken is quadratic in the length.
-JUDGED_CHARACTERS = 40
+CHECKED_CHARACTERS = 40
 MAX_KNOWN_WORDS = 50
 # Characters that stand for letters (`p@ssw0rd`) are tried in every reading. With many different ones in one password that takes seconds, so
 # beyond this number one stands for all that mean the same letter.
@@ -49,13 +49,13 @@ def refuse_weak(
     pointer: str = "/password",
     breached: Path | None = None,
 ) -> None:
-    """Raise `Refusal("weak-password")` unless the password may be used. `known_words` are names that people here think of."""
-    reason = _weakness(password, login, known_words) or _breach(password, breached)
+    """Raise `ApiError("weak-password")` unless the password may be used. `known_words` are names that people here think of."""
+    reason = _weakness(password, login, known_words) or _check_breached(password, breached)
     if reason:
-        raise Refusal("weak-password", f"The password {reason}.", errors=[(pointer, reason)])
+        raise ApiError("weak-password", f"The password {reason}.", errors=[(pointer, reason)])
 
 
-def _breach(password: str, path: Path | None) -> str:
+def _check_breached(password: str, path: Path | None) -> str:
     try:
         return (
             "has appeared in a data breach, so it is easy to guess"
@@ -64,7 +64,7 @@ def _breach(password: str, path: Path | None) -> str:
         )
     except (OSError, ValueError) as error:
         logging.getLogger("deskraft.node").warning("event=breached-passwords-unreadable why=%r", str(error))
-        raise Refusal(
+        raise ApiError(
             "unavailable", "This node cannot read its list of breached passwords. Contact the operator."
         ) from error
 
@@ -80,8 +80,8 @@ def _weakness(password: str, login: str, known_words: Iterable[str]) -> str:
     if len(set(folded)) == 1:
         return "must not repeat one character"
     words = ["deskraft", login, *known_words][:MAX_KNOWN_WORDS]
-    judged = folded[:JUDGED_CHARACTERS]
-    for form in dict.fromkeys((judged, judged.translate(_KEYS), judged.translate(_SOUNDS))):
+    checked = folded[:CHECKED_CHARACTERS]
+    for form in dict.fromkeys((checked, checked.translate(_KEYS), checked.translate(_SOUNDS))):
         if len(_STAND_INS.intersection(form)) > MAX_STAND_INS:
             form = form.translate(_ONE_FOR_ALL)
         if zxcvbn(form, user_inputs=words)["guesses"] < MIN_GUESSES:

@@ -12,13 +12,13 @@ from msgspec import Meta
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 
 CHALLENGE_MS = 15 * 60 * 1000
 
 
 def require_proof(context: RequestContext, proof: str | None, subject: str) -> None:
-    """Raises `Refusal("proof-needed")`, with a challenge, unless no proof is asked for or this is one."""
+    """Raises `ApiError("proof-needed")`, with a challenge, unless no proof is asked for or this is one."""
     replica, macs = context.services.replica, context.services.browser_cookies
     bits = replica.state.registration.rule.proof_bits
     if not bits:
@@ -28,7 +28,9 @@ def require_proof(context: RequestContext, proof: str | None, subject: str) -> N
         issued_ms = macs.unseal(kind, proof.rpartition(":")[0])
         if issued_ms is not None and abs(replica.now_ms() - int(issued_ms)) <= CHALLENGE_MS:
             return
-    raise Refusal("proof-needed", members={"challenge": macs.seal(kind, str(replica.now_ms())), "bits": bits})
+    raise ApiError(
+        "proof-needed", extra_fields={"challenge": macs.seal(kind, str(replica.now_ms())), "bits": bits}
+    )
 
 
 class ProvenBody(Body, frozen=True, kw_only=True):

@@ -21,14 +21,14 @@ from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.scopes import NEVER, covers, scope_of
 from deskraft.api.auth.services import Services
 from deskraft.api.auth.space_bounds import refuse_other_spaces
-from deskraft.api.auth.tokens import Identity, UnknownHere
+from deskraft.api.auth.tokens import Identity, UnknownHereError
 from deskraft.api.core import fingerprints
 from deskraft.api.core.access_log import PERSON
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.http_context import HttpContext
-from deskraft.api.core.problems import Refusal
-from deskraft.node.archive.turns import CALLER
+from deskraft.api.core.problems import ApiError
+from deskraft.node.archive.fair_queue import CALLER
 from deskraft.statemachine.accounts.factors.checks import must_enrol, must_step_up
 from deskraft.statemachine.accounts.security_log.model import Failure, Origin
 from deskraft.statemachine.accounts.users.model import User
@@ -52,15 +52,15 @@ class RequestContext(HttpContext):
         self._identity: Identity | None = None
 
     async def authenticate(self) -> None:
-        """Identify the caller. Raises `Refusal`."""
+        """Identify the caller. Raises `ApiError`."""
         try:
             self.identity()
-        except UnknownHere:  # the token or its key may have been made a moment ago on another node
+        except UnknownHereError:  # the token or its key may have been made a moment ago on another node
             await self.services.replica.read_index(self.remaining_seconds())
             self.identity()
 
     async def check_token_spaces(self, body: Body | None) -> None:
-        """Raises `Refusal` unless the request stays within `token_spaces`."""
+        """Raises `ApiError` unless the request stays within `token_spaces`."""
         await refuse_other_spaces(self, body)
 
     def origin(self) -> Origin | None:
@@ -91,28 +91,28 @@ class RequestContext(HttpContext):
         return self._identity
 
     def _identity_by_token(self, text: str) -> Identity:
-        """The identity behind a program's access token. Raises `Refusal` for an unknown token."""
+        """The identity behind a program's access token. Raises `ApiError` for an unknown token."""
         secret_hash = hash_of_token(text)
         if secret_hash is None:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         token = self.services.replica.state.accounts.tokens_by_hash.get(secret_hash)
         if token is None:
-            raise UnknownHere
+            raise UnknownHereError
         return Identity(token.user_id, token.id, token.expires_at_ms, scopes=token.scopes)
 
     def _admit_program(self, identity: Identity, now_ms: int) -> None:
-        """Raises `Refusal` for a token that has ended, and for a call that is beyond its scopes."""
+        """Raises `ApiError` for a token that has ended, and for a call that is beyond its scopes."""
         token = self.services.replica.state.accounts.tokens.get(identity.session_id)
         if token is None:
-            raise UnknownHere
+            raise UnknownHereError
         if token.expires_at_ms <= now_ms:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         scope = scope_of(self.call.method, self.call.path)
         if scope == NEVER:
-            raise Refusal("not-in-scope", "This requires a user session. Access tokens are not accepted.")
+            raise ApiError("not-in-scope", "This requires a user session. Access tokens are not accepted.")
         if not covers(identity.scopes, scope):
-            raise Refusal(
-                "not-in-scope", f"The access token needs the scope {scope}.", members={"scope": scope}
+            raise ApiError(
+                "not-in-scope", f"The access token needs the scope {scope}.", extra_fields={"scope": scope}
             )
         self.side_write = self.services.token_uses.note(token)
         self.token_spaces = token.space_ids
@@ -126,31 +126,31 @@ class RequestContext(HttpContext):
         try:
             identity = self.identity_if_given()
             return "" if identity is None else self.user_of(state, identity).id
-        except (Refusal, UnknownHere):
+        except (ApiError, UnknownHereError):
             return ""
 
     def user_of(self, state: State, identity: Identity) -> User:
-        """Return the user, after checking that the session is active and may make this call. Raises `Refusal`."""
+        """Return the user, after checking that the session is active and may make this call. Raises `ApiError`."""
         now_ms = self.services.replica.now_ms()
         session = state.session(identity.session_id, now_ms)
         if session is None or session.user_id != identity.user_id or identity.is_replaced(session, now_ms):
-            raise Refusal("unauthenticated")
-        standing = state.accounts.standings.get(session.user_id) if state.accounts.standings else None
-        if standing is not None and standing.must_change and not self.call.with_one_time_password:
-            raise Refusal("password-change-needed")
+            raise ApiError("unauthenticated")
+        account_status = state.accounts.statuses.get(session.user_id) if state.accounts.statuses else None
+        if account_status is not None and account_status.must_change and not self.call.with_one_time_password:
+            raise ApiError("password-change-needed")
         call, accounts = self.call, state.accounts
         if (
             accounts.factor_policy
             and not (call.with_one_time_password or call.for_enrolment)
             and must_enrol(state, session.user_id)
         ):
-            raise Refusal("factor-setup-needed")
+            raise ApiError("factor-setup-needed")
         if (
             call.checks_step_up
             and session.id not in accounts.tokens
             and must_step_up(state, session.user_id, session.id, now_ms)
         ):
-            raise Refusal("step-up-needed")
+            raise ApiError("step-up-needed")
         return acting_user(state, session)
 
     async def execute(
@@ -171,7 +171,7 @@ class RequestContext(HttpContext):
         self.stage = "written" if outcome.ok else "waiting"
         self.index = outcome.index
         if outcome.code in _REFUSED_ALIKE:
-            raise Refusal(outcome.code)
+            raise ApiError(outcome.code)
         replica, result = self.services.replica, outcome.result
         if outcome.code == "not-live" or (
             type(result) is Booking and result.id not in replica.state.bookings.by_id
@@ -180,21 +180,21 @@ class RequestContext(HttpContext):
         return outcome
 
     async def _refuse_stale_repetition(self, identity: Identity, key: str) -> None:
-        """The log repeats an answer without looking at the session, and that of a sensitive command may show a secret. Raises `Refusal`."""
+        """The log repeats an answer without looking at the session, and that of a sensitive command may show a secret. Raises `ApiError`."""
         state = await self.read_state()
         if state.outcome_of(identity.user_id, key) is not None:
             user = self.user_of(state, identity)
             if must_step_up(state, user.id, identity.session_id, self.services.replica.now_ms()):
-                raise Refusal("step-up-needed")
+                raise ApiError("step-up-needed")
 
     def _refuse_replaced(self, identity: Identity) -> None:
-        """Raise `Refusal` if a refresh has superseded this token. Checked here because `apply` sees only the session."""
+        """Raise `ApiError` if a refresh has superseded this token. Checked here because `apply` sees only the session."""
         replica = self.services.replica
         session = replica.state.accounts.sessions.get(identity.session_id)
         if session is None or session.generation == identity.generation:
             return
         if identity.is_replaced(session, replica.now_ms()):
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
 
     async def _execute(
         self, command: Command, scope: str, key: str | None, body: Body, session_id: str
@@ -230,17 +230,17 @@ class RequestContext(HttpContext):
         return outcome
 
     def _refuse_without_keys(self, command: Command, scope: str, key: str) -> None:
-        """Refuse a new key before the log when the log would refuse it. Raises `Refusal("too-many-keys")`, which says when there is one again."""
+        """Refuse a new key before the log when the log would refuse it. Raises `ApiError("too-many-keys")`, which says when there is one again."""
         state = self.services.replica.state
         if state.idempotency.keys_left(scope) > 0 or state.outcome_of(scope, key) is not None:
             return
-        if not state.goes_on_without_keys(scope, command):
+        if not state.is_exempt_from_key_limit(scope, command):
             wait_ms = state.idempotency.next_key_ends_ms(scope) - self.services.replica.now_ms()
             seconds = max(1, math.ceil(wait_ms / 1000))
             detail = (
                 f"The oldest key expires in {seconds} seconds. Requests without a key are still accepted."
             )
-            raise Refusal("too-many-keys", detail, headers={"Retry-After": str(seconds)})
+            raise ApiError("too-many-keys", detail, headers={"Retry-After": str(seconds)})
 
 
 _REFUSED_ALIKE = frozenset(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.serializers import staff_of
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import User
@@ -38,9 +38,9 @@ def acts_for(state: State, user: User, owner_id: str) -> bool:
 
 
 def listed_owner(state: State, user: User, owner_id: str | None) -> str:
-    """Whose series or waitlist entries a list shows. Raises `Refusal` unless the caller acts for that person or is staff somewhere."""
+    """Whose series or waitlist entries a list shows. Raises `ApiError` unless the caller acts for that person or is staff somewhere."""
     if owner_id is None:
         return user.id
     if not acts_for(state, user, owner_id) and not staff_of(state, user.id):
-        raise Refusal("forbidden", "This person does not let you book for them.")
+        raise ApiError("forbidden", "This person does not let you book for them.")
     return owner_id

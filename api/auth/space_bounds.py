@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from deskraft.api.auth.booking_lookup import find_bookings, find_series
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.http_context import HttpContext
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.replica import Replica
 
 _ABOUT_NO_SPACE = frozenset(
@@ -30,7 +30,7 @@ _FILTERED_BY_QUERY = frozenset(
 
 
 async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
-    """Raises `Refusal` unless the request stays within `context.token_spaces`. What does not exist is refused like what is elsewhere."""
+    """Raises `ApiError` unless the request stays within `context.token_spaces`. What does not exist is refused like what is elsewhere."""
     if context.call.method == "GET" and context.call.path in _ABOUT_NO_SPACE:
         return
     named = await _spaces_of(context, body)
@@ -41,7 +41,7 @@ async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
         detail = (
             f"The access token is restricted to requests for these spaces: {', '.join(context.token_spaces)}."
         )
-        raise Refusal("not-in-scope", detail, members={"space_ids": list(context.token_spaces)})
+        raise ApiError("not-in-scope", detail, extra_fields={"space_ids": list(context.token_spaces)})
 
 
 async def _spaces_of(context: HttpContext, body: Body | None) -> Sequence[str | None]:

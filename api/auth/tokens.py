@@ -31,7 +31,7 @@ from typing import Any, NamedTuple
 import jwt
 
 from deskraft.api.auth.signing_keys import OpenKey, SigningRing
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
@@ -63,7 +63,7 @@ def idle_ms(state: State, user_id: str) -> int:
     return ADMINISTRATOR_IDLE_MS if user_id in state.accounts.administrators else IDLE_MS
 
 
-class UnknownHere(Refusal):
+class UnknownHereError(ApiError):
     """The token, or its signing key, may be one that this node has not heard of yet."""
 
     def __init__(self) -> None:
@@ -147,7 +147,7 @@ class AccessTokens:
         return self._codec.encode(claims, key.signs, algorithm=key.algorithm, headers={"kid": key.id})
 
     def verify(self, token: str, now_ms: int) -> Identity:
-        """Verify the token and return its identity. Raises `Refusal("unauthenticated")`, which never reveals what exactly was wrong."""
+        """Verify the token and return its identity. Raises `ApiError("unauthenticated")`, which never reveals what exactly was wrong."""
         if (
             not 0 <= now_ms - self._turned_ms < VERIFIED_FOR_MS // 2
             or len(self._young) >= MAX_REMEMBERED_TOKENS
@@ -162,7 +162,7 @@ class AccessTokens:
             verified = self._verify(token, now_ms)
             self._young[token] = verified
         if now_ms >= verified.expires_ms:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         return verified.identity
 
     def _line(self, kid: str) -> OpenKey:
@@ -173,10 +173,10 @@ class AccessTokens:
         key = self._line(kid) if kid in self._keys else None
         if key is None and self._ring is not None:
             if self._ring.may_be_new(kid):
-                raise UnknownHere
+                raise UnknownHereError
             key = self._ring.verifying(kid, now_ms)
         if key is None:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         verified = self._signed.get(token) or self._decode(token, key, now_ms)
         if key.algorithm == "EdDSA":
             self._signed[token] = verified
@@ -202,15 +202,15 @@ class AccessTokens:
             )
         except (jwt.PyJWTError, ValueError, TypeError, RecursionError) as error:
             # Besides its own errors PyJWT lets some of json and base64 through for hostile headers.
-            raise Refusal("unauthenticated") from error
+            raise ApiError("unauthenticated") from error
         issued, expires = claims["iat"], claims["exp"]
         user_id, session_id, generation = claims["sub"], claims["sid"], claims.get("gen", _NO_GENERATION)
         if type(issued) is not int or type(expires) is not int or type(generation) is not int:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         if not isinstance(user_id, str) or not isinstance(session_id, str) or not user_id or not session_id:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         if issued * 1000 > now_ms + CLOCK_LEEWAY_SECONDS * 1000 or expires - issued > ACCESS_SECONDS:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         scopes = tuple(str(claims.get("scope", "")).split())
         return _Verified(Identity(user_id, session_id, expires * 1000, generation, scopes), expires * 1000)
 
@@ -241,14 +241,14 @@ class RefreshTokens:
         return f"{named}.{_mac(self._keys.active, named)}"
 
     def read(self, token: str) -> tuple[str, int]:
-        """Session id and generation. Raises `Refusal("refresh-invalid")`."""
+        """Session id and generation. Raises `ApiError("refresh-invalid")`."""
         session_id, _, rest = token.partition(".")
         generation, _, mac = rest.partition(".")
         if not _ID.fullmatch(session_id) or not _GENERATION.fullmatch(generation) or not mac.isascii():
-            raise Refusal("refresh-invalid")
+            raise ApiError("refresh-invalid")
         named = f"{session_id}.{generation}"
         if not any(hmac.compare_digest(_mac(key, named), mac) for key in self._keys.values()):
-            raise Refusal("refresh-invalid")
+            raise ApiError("refresh-invalid")
         return session_id, int(generation)
 
 

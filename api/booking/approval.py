@@ -8,14 +8,14 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookings.routes import booking_answer
+from deskraft.api.booking.bookings.routes import booking_response
 from deskraft.api.booking.bookings.schemas import ReasonBody
 from deskraft.api.booking.front_desk import staffed_space
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.people import person_view
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import approved_place_view, booking_view
 from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequest
@@ -30,10 +30,10 @@ SCANNED_A_TURN = 5_000
 
 
 _ANSWER_PROBLEMS = ("forbidden", "booking-not-found", "not-requested")
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/requests",
     "Bookings to approve, for staff",
     {200: RequestsView},
@@ -54,7 +54,7 @@ async def requests(context: RequestContext, _: None) -> web.Response:
         for each in first
         if each in waiting and bookings[each].space_id == space.id
     ]
-    return json_answer(RequestsView(space.id, space.timezone, items), context.index)
+    return json_response(RequestsView(space.id, space.timezone, items), context.index)
 
 
 def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
@@ -75,7 +75,7 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
     )
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/approve",
     "Approve a booking, as staff",
     {200: BookingView},
@@ -84,10 +84,10 @@ def _view(state: State, space: Space, request: OpenRequest) -> RequestView:
     problems=_ANSWER_PROBLEMS,
 )
 async def approve(context: RequestContext, body: EmptyBody) -> web.Response:
-    return await _answer(context, body, approved=True)
+    return await _decide_request(context, body, approved=True)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/decline",
     "Decline a booking, as staff",
     {200: BookingView},
@@ -97,17 +97,19 @@ async def approve(context: RequestContext, body: EmptyBody) -> web.Response:
     example={"reason": "I stay at home"},
 )
 async def decline(context: RequestContext, body: ReasonBody) -> web.Response:
-    return await _answer(context, body, approved=False, reason=body.reason)
+    return await _decide_request(context, body, approved=False, reason=body.reason)
 
 
-async def _answer(context: RequestContext, body: Body, *, approved: bool, reason: str = "") -> web.Response:
+async def _decide_request(
+    context: RequestContext, body: Body, *, approved: bool, reason: str = ""
+) -> web.Response:
     booking_id = path_id(context, "booking_id", "booking-not-found")
     command = AnswerRequest(booking_id, approved, reason)
     outcome = await submit(context, command, body)
-    return booking_answer(context, outcome)
+    return booking_response(context, outcome)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/series/{series_id}/approve",
     "Approve a whole series, as staff",
     {200: SeriesAnsweredView},
@@ -117,10 +119,10 @@ async def _answer(context: RequestContext, body: Body, *, approved: bool, reason
 )
 async def approve_series(context: RequestContext, body: EmptyBody) -> web.Response:
     """Bookings that are already answered stay as they are."""
-    return await _answer_series(context, body, approved=True)
+    return await _decide_series(context, body, approved=True)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/series/{series_id}/decline",
     "Decline a whole series, as staff",
     {200: SeriesAnsweredView},
@@ -131,10 +133,10 @@ async def approve_series(context: RequestContext, body: EmptyBody) -> web.Respon
 )
 async def decline_series(context: RequestContext, body: ReasonBody) -> web.Response:
     """Bookings that are already answered stay as they are."""
-    return await _answer_series(context, body, approved=False, reason=body.reason)
+    return await _decide_series(context, body, approved=False, reason=body.reason)
 
 
-async def _answer_series(
+async def _decide_series(
     context: RequestContext, body: Body, *, approved: bool, reason: str = ""
 ) -> web.Response:
     series_id = path_id(context, "series_id", "series-not-found")
@@ -143,4 +145,4 @@ async def _answer_series(
     state, reader_id = context.services.replica.state, context.identity().user_id
     bookings = filter(None, (each.booking for each in outcome.result.items))
     items = [booking_view(each, state, each.status, reader_id) for each in bookings]
-    return json_answer(SeriesAnsweredView(items), outcome.index)
+    return json_response(SeriesAnsweredView(items), outcome.index)

@@ -8,7 +8,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta, field
 
-from deskraft.api.auth.handlers import execute_resolved, path_id_or_empty, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id_or_empty, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
 from deskraft.api.booking.bookings.routes import OF_PERSON
@@ -18,12 +18,12 @@ from deskraft.api.core.endpoint import WHEN
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.zone_offsets import offsets_of
-from deskraft.api.spaces.spaces.admin import affected_refusal, consent_of
+from deskraft.api.spaces.spaces.admin import affected_error, consent_of
 from deskraft.api.spaces.spaces.lookup import known_seat_id
 from deskraft.api.spaces.spaces.schemas import ConsentBody
 from deskraft.statemachine.accounts.users.model import User
@@ -80,10 +80,10 @@ class DateRangeBody(Body, frozen=True, omit_defaults=True):
     last: Annotated[Date | None, Meta(description="Defaults to `first`.")] = None
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     _ALL,
     "Assign a fixed desk",
     {201: AssignmentView},
@@ -100,9 +100,11 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
     last = NO_END if body.until is None else _day_of(body.until, "/until")
     weekdays = EVERY_WEEKDAY if body.weekdays is None else weekday_bits(body.weekdays)
     if last < first:
-        raise Refusal("invalid-body", errors=[("/until", "must not be before `from`")])
+        raise ApiError("invalid-body", errors=[("/until", "must not be before `from`")])
     if not weekdays & weekdays_between(first, last):
-        raise Refusal("invalid-body", errors=[("/weekdays", "must include a day between `from` and `until`")])
+        raise ApiError(
+            "invalid-body", errors=[("/weekdays", "must include a day between `from` and `until`")]
+        )
     replica = context.services.replica
 
     def build_command(state: State) -> AssignSeat | None:
@@ -116,15 +118,15 @@ async def assign(context: RequestContext, body: AssignBody) -> web.Response:
     outcome = await execute_resolved(context, body, build_command, "not-found")
     if outcome.code == "affected-changed" and (command := build_command(state := replica.state)) is not None:
         now = ApplyContext(0, state.now_ms)
-        raise affected_refusal(state, bookings_in_the_way(state, now, command.new, command.offsets))
+        raise affected_error(state, bookings_in_the_way(state, now, command.new, command.offsets))
     if not outcome.ok:
-        raise _refusal(context, outcome)
+        raise _api_error(context, outcome)
     view = _view(context, outcome)
     location = "Location", _ONE.format(space_id=view.space_id, assignment_id=view.id)
-    return json_answer(view, outcome.index, status=201, extra=(location,))
+    return json_response(view, outcome.index, status=201, extra=(location,))
 
 
-@CALLS.get(
+@ROUTES.get(
     _ALL, "The fixed desks of a space", {200: AssignmentsView}, query=(WHEN,), problems=("not-found",), compressed=True
 )  # fmt: skip
 async def of_space(context: RequestContext, _: None) -> web.Response:
@@ -132,11 +134,11 @@ async def of_space(context: RequestContext, _: None) -> web.Response:
     state, user = await _reader(context)
     space_id = context.request.match_info["space_id"]
     if space_id not in state.spaces.by_id:
-        raise Refusal("not-found", "There is no such space.")
+        raise ApiError("not-found", "There is no such space.")
     return await _listed(context, state, user, state.assignments.of_space(space_id))
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/assignments", "My fixed desks", {200: AssignmentsView}, query=(WHEN, OF_PERSON), problems=("forbidden",)
 )  # fmt: skip
 async def mine(context: RequestContext, _: None) -> web.Response:
@@ -146,25 +148,25 @@ async def mine(context: RequestContext, _: None) -> web.Response:
     return await _listed(context, state, user, state.assignments.of_user(owner_id))
 
 
-@CALLS.get(_ONE, "A fixed desk", {200: AssignmentView}, problems=("assignment-not-found",))
+@ROUTES.get(_ONE, "A fixed desk", {200: AssignmentView}, problems=("assignment-not-found",))
 async def get(context: RequestContext, _: None) -> web.Response:
     """For its holder, their deputies and staff."""
     state, user = await _reader(context)
     space_id, assignment_id = _ids(context)
     found = state.assignments.by_id.get(assignment_id)
     if found is None or found.space_id != space_id or not _may_see(state, user, found):
-        raise Refusal("assignment-not-found")
-    return json_answer(assignment_view(state, found, context.services.replica.now_ms()), context.index)
+        raise ApiError("assignment-not-found")
+    return json_response(assignment_view(state, found, context.services.replica.now_ms()), context.index)
 
 
-@CALLS.delete(_ONE, "End a fixed desk now", {204: None}, problems=("forbidden", "assignment-not-found"))
+@ROUTES.delete(_ONE, "End a fixed desk now", {204: None}, problems=("forbidden", "assignment-not-found"))
 async def end(context: RequestContext, _: None) -> web.Response:
     """For staff. Past days stay in the reports."""
     outcome = await submit(context, EndAssignment(*_ids(context)), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.patch(
+@ROUTES.patch(
     _ONE,
     "Give a fixed desk an earlier last date",
     {200: AssignmentView},
@@ -177,7 +179,7 @@ async def shorten(context: RequestContext, body: ShortenBody) -> web.Response:
     return await _changed(context, EndAssignment(*_ids(context), _day_of(body.until, "/until")), body)
 
 
-@CALLS.post(
+@ROUTES.post(
     _ONE + "/release",
     "Give away days of a fixed desk",
     {200: AssignmentView},
@@ -190,7 +192,7 @@ async def release(context: RequestContext, body: DateRangeBody) -> web.Response:
     return await _changed(context, ReleaseDays(*_ids(context), *_days_of(body)), body)
 
 
-@CALLS.post(
+@ROUTES.post(
     _ONE + "/reclaim",
     "Take back days that were given away",
     {200: AssignmentView},
@@ -222,14 +224,14 @@ async def _listed(
         async for each in paced(list(found), 4)
         if state.assignments.is_over(each, now_ms) == past and _may_see(state, user, each)
     ]
-    return json_answer(AssignmentsView(items), context.index)
+    return json_response(AssignmentsView(items), context.index)
 
 
 async def _changed(
     context: RequestContext, command: EndAssignment | ReleaseDays | ReclaimDays, body: Body
 ) -> web.Response:
-    outcome = await submit(context, command, body, translate=_refusal)
-    return json_answer(_view(context, outcome), outcome.index)
+    outcome = await submit(context, command, body, translate=_api_error)
+    return json_response(_view(context, outcome), outcome.index)
 
 
 def _view(context: RequestContext, outcome: Outcome) -> AssignmentView:
@@ -238,12 +240,12 @@ def _view(context: RequestContext, outcome: Outcome) -> AssignmentView:
     return assignment_view(replica.state, outcome.result, replica.now_ms())
 
 
-def _refusal(context: RequestContext, outcome: Outcome) -> Refusal:
+def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:
     if outcome.code == "past":
-        return Refusal("past", "Those dates have passed, or the fixed desk has ended.")
+        return ApiError("past", "Those dates have passed, or the fixed desk has ended.")
     if outcome.code == "unknown-space":
-        return Refusal("not-found", "There is no such space.")
-    return refusal_of(context, outcome)
+        return ApiError("not-found", "There is no such space.")
+    return error_of(context, outcome)
 
 
 def _ids(context: RequestContext) -> tuple[str, str]:
@@ -254,7 +256,7 @@ def _day_of(text: str, pointer: str) -> int:
     day = parse_date(text)
     if day is None:
         reason = f"must be a date such as 2026-12-01, from {FIRST_YEAR} to {LAST_YEAR}"
-        raise Refusal("invalid-body", errors=[(pointer, reason)])
+        raise ApiError("invalid-body", errors=[(pointer, reason)])
     return day.toordinal()
 
 
@@ -263,5 +265,5 @@ def _days_of(body: DateRangeBody) -> tuple[int, int]:
     last = first if body.last is None else _day_of(body.last, "/last")
     if not 0 <= last - first < MAX_RELEASED_DAYS:
         reason = f"must be `first` or a later date, and span at most {MAX_RELEASED_DAYS} days"
-        raise Refusal("invalid-body", errors=[("/last", reason)])
+        raise ApiError("invalid-body", errors=[("/last", reason)])
     return first, last

@@ -7,12 +7,12 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import execute_resolved, refusal_of
+from deskraft.api.auth.handlers import error_of, execute_resolved
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import StartTime, WishBody, booking_command, parse_start
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
@@ -28,10 +28,10 @@ class BasketBody(Body, frozen=True):
     items: Annotated[list[WishBody], Meta(min_length=1, max_length=MAX_BASKET_ITEMS)]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/basket",
     "Book several seats, all or none",
     {201: BasketView},
@@ -53,12 +53,12 @@ async def create(context: RequestContext, body: BasketBody) -> web.Response:
         context, body, lambda state: _together(context, state, body, starts), "unknown-space"
     )
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     assert isinstance(outcome.result, BasketResult)
     state = context.services.replica.state
     made = [each.booking for each in outcome.result.items if each.booking is not None]
     view = BasketView([booking_view(each, state, each.status, each.user_id) for each in made])
-    return json_answer(view, outcome.index, status=201)
+    return json_response(view, outcome.index, status=201)
 
 
 def _together(

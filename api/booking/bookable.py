@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from msgspec.structs import replace
 
 from deskraft.api.core.endpoint import Parameter, id_parameter
-from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.spaces.spaces.availability import Wanted
 from deskraft.api.spaces.spaces.reader_limits import trial_place
 from deskraft.statemachine.accounts.users.model import GUEST
@@ -28,7 +28,7 @@ from deskraft.statemachine.store.occupancy import day_masks
 def _flag(name: str, description: str) -> Parameter:
     def parse(text: str) -> bool:
         if text not in ("true", "false"):
-            raise parameter_refusal(name, "must be true or false")
+            raise parameter_error(name, "must be true or false")
         return text == "true"
 
     return Parameter(name, description, {"type": "boolean", "default": False}, parse)
@@ -53,26 +53,26 @@ class Purpose(NamedTuple):
 
 
 def purpose_of(state: State, query: Mapping[str, Any], reader_id: str, space: Space) -> Purpose:
-    """Read the parameters `FOR_WHAT`. Raises `Refusal`."""
+    """Read the parameters `FOR_WHAT`. Raises `ApiError`."""
     named = [name for name in ("user_id", "guest", "booking_id") if query.get(name)]
     if len(named) > 1:
-        raise parameter_refusal(named[1], f"cannot be combined with `{named[0]}`")
+        raise parameter_error(named[1], f"cannot be combined with `{named[0]}`")
     user_id = GUEST if query.get("guest") else query.get("user_id", reader_id)
     if named == ["booking_id"]:
         booking = booking_for(state, reader_id, query["booking_id"]) if reader_id else None
         if booking is None or booking.space_id != space.id:
-            raise Refusal("booking-not-found")
+            raise ApiError("booking-not-found")
         return Purpose(reader_id, booking.user_id, False, booking)
     if user_id == reader_id:
         return Purpose(reader_id, user_id, query.get("here", False))
     if not reader_id or not policies.may_act_for(state, reader_id, user_id, space.id):
-        raise Refusal("forbidden")
+        raise ApiError("forbidden")
     return Purpose(reader_id, user_id, policies.is_staff(state, reader_id, space.id))
 
 
 def seat_filter(
     state: State, space: Space, start_cell: int, slots: int, purpose: Purpose, wanted: Wanted, now_ms: int
-) -> tuple[decision.Denial | None, Callable[[str], bool] | None]:
+) -> tuple[decision.Violation | None, Callable[[str], bool] | None]:
     """Why no seat can be had at a time, or else a test of whether a listed desk is free and can be had; a room, for a room's booking."""
     actor_id, user_id, begun, leaving = purpose
     left_id = "" if leaving is None else leaving.seat_id
@@ -83,7 +83,7 @@ def seat_filter(
                 seat_id != left_id
                 and wanted.has(state, space.id, seat_id)
                 and state.spaces.is_room(space.id, seat_id)
-                and why_no_room(state, space, seat_id, start_cell, slots, purpose, now_ms) is None
+                and check_room(state, space, seat_id, start_cell, slots, purpose, now_ms) is None
             ),
         )
     rooms = state.spaces.rooms.get(space.id, ())
@@ -93,16 +93,16 @@ def seat_filter(
     context = ApplyContext(0, now_ms)
     want = replace(trial_place(state, space, start_cell, slots), seat_id=some_seat.id)
     request = decision.Request(actor_id, want, user_id, begun=begun, leaving=leaving, any_seat=True)
-    denial = decision.decide(state, context, request)
-    if denial is not None:
-        return denial, None
+    violation = decision.decide(state, context, request)
+    if violation is not None:
+        return violation, None
     closed = policies.closed_zones(state, policies.whose_zones(state, actor_id, user_id, space.id), space.id)
     payer = payer_for(state, context, actor_id, user_id, want, leaving)
     if payer is not None:
         desks = (seat.id for seat in space.seats if seat.id not in rooms)
         matching = (each for each in desks if wanted.has(state, space.id, each))
-        if (denial := payer.breach_of_all(matching)) is not None:
-            return denial, None
+        if (violation := payer.check_all_seats(matching)) is not None:
+            return violation, None
     day, mask = day_masks(start_cell, end_of(want))[0]
 
     bitmaps = state.occupancy.seats(space.id)
@@ -114,22 +114,22 @@ def seat_filter(
             and seat_id not in rooms
             and wanted.has(state, space.id, seat_id)
             and not (closed and is_closed(seat_id))
-            and (payer is None or payer.breach(seat_id) is None)
+            and (payer is None or payer.check_seat(seat_id) is None)
             and is_free(state, with_seat(want, seat_id))
         )
 
     def is_closed(seat_id: str) -> bool:
         return (
             hiding_zone(state, closed, space.id, seat_id) is not None
-            or decision.seat_breach(state, context, closed, want, seat_id, leaving) is not None
+            or decision.check_seat(state, context, closed, want, seat_id, leaving) is not None
         )
 
     return None, is_bookable
 
 
-def why_no_room(
+def check_room(
     state: State, space: Space, seat_id: str, start_cell: int, slots: int, purpose: Purpose, now_ms: int
-) -> decision.Denial | None:
+) -> decision.Violation | None:
     """Why one room cannot be had. Each has its own gap and capacity, so each is decided in full."""
     actor_id, user_id, begun, leaving = purpose
     want = with_seat(trial_place(state, space, start_cell, slots), seat_id)

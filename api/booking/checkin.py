@@ -7,11 +7,11 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response, raw_json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import etag
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -28,10 +28,10 @@ class GraceBody(Body, frozen=True):
     ]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/checkin",
     "Check in",
     {200: BookingView},
@@ -53,10 +53,10 @@ async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
     services = context.services
     reader_id = context.identity().user_id
     text = services.booking_texts.text(booking, services.replica.state, booking.status, reader_id)
-    return raw_json_answer(text, outcome.index, extra=(etag(booking.revision),))
+    return raw_json_response(text, outcome.index, extra=(etag(booking.revision),))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/spaces/{space_id}/checkin",
     "Change the check-in rule of a space",
     {200: CheckInView},
@@ -73,14 +73,14 @@ async def set_rule(context: RequestContext, body: GraceBody) -> web.Response:
         "not-found",
     )
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     rule = outcome.result
     assert isinstance(rule, CheckInRule)
     view = CheckInView(rule.space_id, rule.grace_minutes, rule.revision)
-    return json_answer(view, outcome.index, extra=(etag(rule.revision),))
+    return json_response(view, outcome.index, extra=(etag(rule.revision),))
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/checkin",
     "The check-in rule of a space",
     {200: CheckInView},
@@ -91,9 +91,9 @@ async def get_rule(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     space_id = context.request.match_info["space_id"]
     if space_id not in state.spaces.by_id:
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     rule = state.check_ins.rules.get(space_id)
     if rule is None:
-        return json_answer(CheckInView(space_id, 0, None), context.index)
+        return json_response(CheckInView(space_id, 0, None), context.index)
     view = CheckInView(space_id, rule.grace_minutes, rule.revision)
-    return json_answer(view, context.index, extra=(etag(rule.revision),))
+    return json_response(view, context.index, extra=(etag(rule.revision),))

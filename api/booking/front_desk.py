@@ -18,11 +18,11 @@ from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, open_cells, zone_of
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.people import person_view
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_seat_unavailable, status_at
-from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
 from deskraft.statemachine.booking.bookings.history import is_checked_in
@@ -49,23 +49,23 @@ _COLUMNS = (
 )
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 async def staffed_space(context: RequestContext) -> tuple[State, Space]:
-    """The state, and the space in the path. Raises `Refusal` for everybody but its staff."""
+    """The state, and the space in the path. Raises `ApiError` for everybody but its staff."""
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     if space is None:
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     if not acts_as_staff(state, user, space.id):
-        raise Refusal("forbidden", "Only the staff of the space may see this.")
+        raise ApiError("forbidden", "Only the staff of the space may see this.")
     return state, space
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/day",
     "Who sits where on a day, for staff",
     {200: DeskDayView},
@@ -82,9 +82,9 @@ async def day(context: RequestContext, _: None) -> web.Response:
     bookings = await bookings_on(context.services.replica, space, on)
     if wants_table(context):
         rows = (_row(_item(state, each, zone, now_ms)) for each in bookings)
-        return await table_answer(context, f"{space.id}-{on}", _COLUMNS, rows)
+        return await table_response(context, f"{space.id}-{on}", _COLUMNS, rows)
     items = [pre_encoded(_item(state, each, zone, now_ms)) async for each in paced(bookings)]
-    return json_answer(DeskDayView(space.id, on.isoformat(), space.timezone, items), context.index)
+    return json_response(DeskDayView(space.id, on.isoformat(), space.timezone, items), context.index)
 
 
 async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]:

@@ -9,17 +9,17 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.booking_lookup import visible_booking
-from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, parse_start
-from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_answer
+from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_response
 from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, week_of, zone_of
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response, raw_json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_etag, etag, status_at
-from deskraft.statemachine.archive.answers import too_late
+from deskraft.statemachine.archive.results import too_late
 from deskraft.statemachine.booking.bookings.model import Booking, BookingChange, BookSeat
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
 from deskraft.statemachine.record import CELL_MINUTES
@@ -54,10 +54,10 @@ MOVE_PROBLEMS = (
     "too-many-changes",
     "person-blocked",
 )
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/move",
     "Move, extend or shorten a booking",
     {200: BookingView},
@@ -69,7 +69,7 @@ CALLS = Routes()
 async def move(context: RequestContext, body: MoveBody) -> web.Response:
     booking_id = context.request.match_info["booking_id"]
     if body == MoveBody():
-        raise Refusal("invalid-body", errors=[("", "contains no changes")])
+        raise ApiError("invalid-body", errors=[("", "contains no changes")])
     stays = body.date is None and body.time is None and body.starts_at is None
     start = None if stays else parse_start(body.starts_at, body.date, body.time)
     expected = context.if_match()
@@ -92,25 +92,25 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
 
     try:
         outcome = await execute_resolved(context, body, build_command, "booking-not-found")
-    except Refusal as refusal:
+    except ApiError as refusal:
         replica = context.services.replica
         if refusal.code != "booking-not-found" or not replica.state.archive.mark.rows:
             raise
         user = context.user_of(replica.state, context.identity())
-        raise Refusal(too_late(await visible_booking(replica, user, booking_id))) from None
+        raise ApiError(too_late(await visible_booking(replica, user, booking_id))) from None
     if outcome.code == "booking-changed" and expected is not None:
-        raise Refusal("revision-changed", "The booking was changed by another request.")
+        raise ApiError("revision-changed", "The booking was changed by another request.")
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     booking = outcome.result
     assert isinstance(booking, Booking)
     services = context.services
     reader_id = context.identity().user_id
     text = services.booking_texts.text(booking, services.replica.state, booking.status, reader_id)
-    return raw_json_answer(text, outcome.index, extra=(etag(booking.revision),))
+    return raw_json_response(text, outcome.index, extra=(etag(booking.revision),))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/end",
     "End a running booking early",
     {200: BookingView},
@@ -121,22 +121,22 @@ async def move(context: RequestContext, body: MoveBody) -> web.Response:
 async def end(context: RequestContext, body: EmptyBody) -> web.Response:
     """It ends with the running slot, and the later slots go to the waitlist. In its last slot nothing changes."""
     outcome = await submit(context, EndBooking(path_id(context, "booking_id", "booking-not-found")), body)
-    return booking_answer(context, outcome)
+    return booking_response(context, outcome)
 
 
 def slots_of(length: int, space: Space) -> int:
-    """How many slots a booking of `length` cells lasts. Raises `Refusal` when it was made with slots of another length and lasts no whole number."""
+    """How many slots a booking of `length` cells lasts. Raises `ApiError` when it was made with slots of another length and lasts no whole number."""
     slots, rest = divmod(length, space.slot_cells)
     if rest:
         detail = (
             f"The booking lasts {length * CELL_MINUTES} minutes, but the space now has slots of "
             f"{space.slot_minutes}. Set `slots` for the new time."
         )
-        raise Refusal("off-grid", detail, errors=[("/slots", "is missing")])
+        raise ApiError("off-grid", detail, errors=[("/slots", "is missing")])
     return slots
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/bookings/{booking_id}/history",
     "Get the history of a booking",
     {200: StepsView},
@@ -147,7 +147,7 @@ async def history(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     user = context.user_of(state, identity)
     booking = await visible_booking(context.services.replica, user, context.request.match_info["booking_id"])
-    steps = [step_view(step, state) for step in state.history_of(booking)]
+    steps = [history_entry_view(history_entry, state) for history_entry in state.history_of(booking)]
     status = status_at(booking, context.services.replica.now_ms())
     if status == "completed":
         space = state.spaces.by_id.get(booking.space_id)
@@ -155,23 +155,23 @@ async def history(context: RequestContext, _: None) -> web.Response:
         last = steps[-1]
         place = (last.space_id, last.seat_id, last.starts_at, last.ends_at)
         steps.append(StepView("completed", ended, None, None, *place, None))
-    return json_answer(
+    return json_response(
         StepsView(steps), context.index, extra=(booking_etag(booking, state, status, booking.user_id),)
     )
 
 
-def step_view(step: BookingChange, state: State) -> StepView:
+def history_entry_view(history_entry: BookingChange, state: State) -> StepView:
     """One line of a booking's history."""
-    space = state.spaces.by_id.get(step.space_id)
+    space = state.spaces.by_id.get(history_entry.space_id)
     zone = zone_of(space.timezone if space else "UTC")
     return StepView(
-        kind=step.kind,
-        at=instant_of_ms(step.at_ms, zone),
-        by_user_id=step.by_user_id or None,
-        reason=step.reason or None,
-        space_id=step.space_id,
-        seat_id=step.seat_id,
-        starts_at=instant_of_cell(step.start_cell, zone),
-        ends_at=instant_of_cell(step.end_cell, zone),
-        revision=step.revision or None,
+        kind=history_entry.kind,
+        at=instant_of_ms(history_entry.at_ms, zone),
+        by_user_id=history_entry.by_user_id or None,
+        reason=history_entry.reason or None,
+        space_id=history_entry.space_id,
+        seat_id=history_entry.seat_id,
+        starts_at=instant_of_cell(history_entry.start_cell, zone),
+        ends_at=instant_of_cell(history_entry.end_cell, zone),
+        revision=history_entry.revision or None,
     )

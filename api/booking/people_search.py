@@ -10,8 +10,8 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.pacing import paced
 from deskraft.api.core.people import person_view, searched_text
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import staff_of
 from deskraft.api.core.user_filters import SEARCH
@@ -23,10 +23,10 @@ from deskraft.wire.bookings import PeopleView, PersonView
 MAX_MATCHES = 10
 _USERS_PER_TURN = 2_000
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/people/{login}",
     "Look up a user by login, for staff",
     {200: PersonView},
@@ -36,11 +36,11 @@ async def person(context: RequestContext, _: None) -> web.Response:
     """Exact logins only."""
     found = _by_login(await _state_for_staff(context), context.request.match_info["login"])
     if found is None:
-        raise Refusal("user-not-found")
-    return json_answer(person_view(found), context.index)
+        raise ApiError("user-not-found")
+    return json_response(person_view(found), context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/people",
     "Find users by name, for staff",
     {200: PeopleView},
@@ -53,7 +53,7 @@ async def search(context: RequestContext, _: None) -> web.Response:
     Blocked users and service accounts are left out. Without a search the list is empty.
     """
     found = await matching_people(context, await _state_for_staff(context), lambda *_: True)
-    return json_answer(found, context.index)
+    return json_response(found, context.index)
 
 
 async def matching_people(
@@ -86,14 +86,14 @@ async def _state_for_staff(context: RequestContext) -> State:
     state = await context.read_state()
     user = context.user_of(state, identity)
     if not staff_of(state, user.id) and user.role != "admin":
-        raise Refusal("forbidden", "Only staff and administrators may do this.")
+        raise ApiError("forbidden", "Only staff and administrators may do this.")
     return state
 
 
 def _by_login(state: State, text: str) -> User | None:
     try:
         return state.user_by_login_key(canonical_login(text)[1])
-    except Refusal:  # not a valid login
+    except ApiError:  # not a valid login
         return None
 
 

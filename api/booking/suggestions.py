@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import refusal_of
+from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookable import FOR_WHAT, purpose_of, seat_filter
@@ -27,8 +27,8 @@ from deskraft.api.booking.seat_order import FAR, Distance, RankedSeat, SeatOrder
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
@@ -54,25 +54,25 @@ _OF_THE_PURPOSE = (
     "invalid-parameter",
 )  # reported when every space gives them
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _parse_clock(text: str) -> time:
     at = parse_time(text)
     if at is None:
-        raise parameter_refusal("time", "must be a local time such as 10:00, without an offset")
+        raise parameter_error("time", "must be a local time such as 10:00, without an offset")
     return at
 
 
 def _parse_slots(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) <= 3 and 1 <= int(text) <= MAX_SLOTS):
-        raise parameter_refusal("slots", f"must be a whole number from 1 to {MAX_SLOTS}")
+        raise parameter_error("slots", f"must be a whole number from 1 to {MAX_SLOTS}")
     return int(text)
 
 
 def _parse_part(text: str) -> str:
     if not 0 < len(text) <= MAX_TITLE_CHARACTERS:
-        raise parameter_refusal("part", "is not a valid day part")
+        raise parameter_error("part", "is not a valid day part")
     return text
 
 
@@ -99,8 +99,8 @@ PART = Parameter(
 def _parse_login(text: str) -> str:
     try:
         return canonical_login(text)[1]
-    except Refusal:
-        raise parameter_refusal("near", "is not a login") from None
+    except ApiError:
+        raise parameter_error("near", "is not a login") from None
 
 
 NEAR = Parameter(
@@ -166,7 +166,7 @@ def habits_of(state: State, user_id: str, recent: list[Booking], start_cell: int
     return Habits(usual, {seat: place for place, seat in enumerate(favourites)}, last)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/suggestions",
     "Suggest the best free seats for a time",
     {200: SuggestionsView},
@@ -184,13 +184,13 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     reader_id = context.user_of(state, identity).id if identity else ""
     query = context.query
     if ("time" in query) == ("part" in query):
-        raise parameter_refusal("time", "give exactly one of `time` and `part`")
+        raise parameter_error("time", "give exactly one of `time` and `part`")
     if "part" in query and "slots" in query:
-        raise parameter_refusal("slots", "cannot be combined with `part`")
+        raise parameter_error("slots", "cannot be combined with `part`")
     if "space_id" in query:
         space = state.spaces.by_id.get(query["space_id"])
         if space is None or is_retired(state, space.id):
-            raise Refusal("unknown-space")
+            raise ApiError("unknown-space")
         spaces = [space]
     else:
         spaces = [each for each in state.spaces.by_id.values() if not is_retired(state, each.id)]
@@ -198,8 +198,8 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     found: list[tuple[Distance, tuple[int, int], int, SuggestionView]] = []
     scanned = 0
     recent = await _recent(context.services.replica, reader_id)
-    denial = None
-    refusals: list[Refusal] = []
+    violation = None
+    refusals: list[ApiError] = []
     for listed in spaces:
         if scanned >= MAX_SCANNED:
             break
@@ -212,11 +212,11 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
             purpose = purpose_of(state, query, reader_id, space)
             start_cell, slots = _time_in(context, state, space, now_ms, running=purpose.begun)
             wanted = wanted_in(query, state, space)
-        except Refusal as refusal:
+        except ApiError as refusal:
             refusals.append(refusal)
             continue  # it is closed then, or has no such part of the day, or seats without such fields
         refused, is_bookable = seat_filter(state, space, start_cell, slots, purpose, wanted, now_ms)
-        denial = denial or refused
+        violation = violation or refused
         if is_bookable is None:
             continue
         habits = habits_of(state, reader_id, recent, start_cell)
@@ -240,9 +240,9 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         len(spaces) == 1 or all(each.code in _OF_THE_PURPOSE for each in refusals)
     ):
         raise refusals[0]
-    if denial is not None and not found and query.get("explain"):
-        raise refusal_of(context, Outcome(denial[0], context.index, 0, denial[1]))
-    return json_answer(SuggestionsView([view for *_, view in found]), context.index)
+    if violation is not None and not found and query.get("explain"):
+        raise error_of(context, Outcome(violation[0], context.index, 0, violation[1]))
+    return json_response(SuggestionsView([view for *_, view in found]), context.index)
 
 
 def candidates(
@@ -281,7 +281,7 @@ def _seat_near(
 def _time_in(
     context: RequestContext, state: State, space: Space, now_ms: int, *, running: bool
 ) -> tuple[int, int]:
-    """The first cell of the wanted time in a space, and its slots. Raises `Refusal`."""
+    """The first cell of the wanted time in a space, and its slots. Raises `ApiError`."""
     query = context.query
     if "part" in query:
         rules = state.spaces.rules.get(space.id)

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
 from deskraft.api.booking.bookings.resolve import (
@@ -21,8 +21,8 @@ from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, FOR_OTHERS_PROBL
 from deskraft.api.booking.bookings.schemas import OtherUser
 from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import etag
 from deskraft.api.core.uuid7 import uuid7
@@ -33,7 +33,7 @@ from deskraft.statemachine.booking.waitlist.fitting import fitted, is_fit
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, LeaveWaitlist, WaitlistEntry
 from deskraft.statemachine.booking.waitlist.rules import position_of
 from deskraft.statemachine.spaces.spaces.rules import rules_of
-from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
+from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_valid
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import WaitingsView, WaitingView
 from deskraft.wire.fields import Instant
@@ -59,10 +59,10 @@ class JoinBody(Body, frozen=True, omit_defaults=True):
     user_id: OtherUser = None
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/waitlist",
     "Join a waitlist",
     {201: WaitingView},
@@ -81,18 +81,18 @@ CALLS = Routes()
 async def join(context: RequestContext, body: JoinBody) -> web.Response:
     if body.seat_id is not None and (body.attributes or body.fields):
         pointer = "/attributes" if body.attributes else "/fields"
-        raise Refusal("invalid-body", errors=[(pointer, "cannot be combined with `seat_id`")])
+        raise ApiError("invalid-body", errors=[(pointer, "cannot be combined with `seat_id`")])
     start = parse_start(body.starts_at, body.date, body.time)
     outcome = await execute_resolved(
         context, body, lambda state: _joining(context, state, body, start), "unknown-space"
     )
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     waiter = outcome.result
     assert isinstance(waiter, WaitlistEntry)
     view = waiting_view(context.services.replica.state, waiter)
     extra = (("Location", WAITLIST_PATH + waiter.id), etag(waiter.revision))
-    return json_answer(view, outcome.index, status=201, extra=extra)
+    return json_response(view, outcome.index, status=201, extra=extra)
 
 
 def _joining(context: RequestContext, state: State, body: JoinBody, start: StartTime) -> JoinWaitlist | None:
@@ -104,7 +104,7 @@ def _joining(context: RequestContext, state: State, body: JoinBody, start: Start
     try:
         conditions = conditions_of(state.spaces.rules.get(space.id), body.fields)
     except NoSuchConditionError as error:
-        raise Refusal("invalid-body", errors=[("/fields", str(error))]) from None
+        raise ApiError("invalid-body", errors=[("/fields", str(error))]) from None
     return JoinWaitlist(
         uuid7(context.services.replica.now_ms()), want, attributes, conditions, body.user_id or ""
     )
@@ -121,7 +121,7 @@ def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
     zone = zone_of(space.timezone if space else "UTC")
     status: Literal["waiting", "promoted", "outdated"] = waiter.status
     fields = rules_of(state, want.space_id).seat_fields
-    fits = space is not None and is_fit(waiter, space) and are_conditions_sound(fields, waiter.conditions)
+    fits = space is not None and is_fit(waiter, space) and are_conditions_valid(fields, waiter.conditions)
     if waiter.status == "waiting" and not fits:
         status = "outdated"
     return WaitingView(
@@ -141,7 +141,7 @@ def waiting_view(state: State, waiter: WaitlistEntry) -> WaitingView:
     )
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/waitlist",
     "List my waitlist entries",
     {200: WaitingsView},
@@ -155,10 +155,10 @@ async def mine(context: RequestContext, _: None) -> web.Response:
     owner_id = listed_owner(state, user, context.query.get("user_id"))
     entries = (state.waitlist.by_id[each] for each in state.waitlist.by_user.get(owner_id, ()))
     items = [waiting_view(state, each) for each in entries if _may_see(state, user, each)]
-    return json_answer(WaitingsView(items), context.index)
+    return json_response(WaitingsView(items), context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/waitlist/{waiting_id}",
     "Get a waitlist entry",
     {200: WaitingView},
@@ -170,13 +170,13 @@ async def get(context: RequestContext, _: None) -> web.Response:
     user = context.user_of(state, identity)
     waiter = state.waitlist.by_id.get(context.request.match_info["waiting_id"])
     if waiter is None or not _may_see(state, user, waiter):
-        raise Refusal("waiting-not-found")
+        raise ApiError("waiting-not-found")
     view = waiting_view(state, waiter)
     shown = (view.status, view.position, view.starts_at)
-    return json_answer(view, context.index, extra=(etag(waiter.revision, shown),))
+    return json_response(view, context.index, extra=(etag(waiter.revision, shown),))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/waitlist/{waiting_id}/leave",
     "Leave a waitlist",
     {204: None},
@@ -187,4 +187,4 @@ async def get(context: RequestContext, _: None) -> web.Response:
 async def leave(context: RequestContext, body: EmptyBody) -> web.Response:
     waiting_id = path_id(context, "waiting_id", "waiting-not-found")
     outcome = await submit(context, LeaveWaitlist(waiting_id), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)

@@ -13,18 +13,18 @@ from deskraft.api.core.hidden_zones import HiddenZones
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.wire.bookings import WhoIsInView, WhoView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/people",
     "Who is in on a day",
     {200: WhoIsInView},
@@ -39,7 +39,7 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
     user = context.user_of(state, identity)
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     if space is None or is_retired(state, space.id):
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     on: date = context.query["date"]
     zone = zone_of(space.timezone)
     found = (
@@ -61,4 +61,4 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
         items.append(
             pre_encoded(WhoView(who.login, booking.seat_id, *times, display_name=who.display_name or None))
         )
-    return json_answer(WhoIsInView(space.id, on.isoformat(), space.timezone, items), context.index)
+    return json_response(WhoIsInView(space.id, on.isoformat(), space.timezone, items), context.index)

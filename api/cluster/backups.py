@@ -22,24 +22,24 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.recorded_actions import noted
 from deskraft.api.core.concurrency_limits import ConcurrencyLimits
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import content_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import content_response
 from deskraft.api.core.routes import Routes
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup as backups
 from deskraft.node.storage.backup_secret import backup_keys_of
 
-PAUSE_SECONDS = 0.002  # after each piece, for everybody else
+PAUSE_SECONDS = 0.002  # after each chunk, for everybody else
 MAX_BACKUP_SECONDS = 3600.0  # then the connection is cut
 MEDIA_TYPE = "application/octet-stream"
 
 audit = logging.getLogger("deskraft.audit")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/cluster/backup",
     "Download an encrypted backup",
     {200: bytes},
@@ -54,7 +54,7 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     _state, user = await require_admin(context)
     services = context.services
     if services.concurrency.backup:
-        raise Refusal(
+        raise ApiError(
             "overloaded",
             "Another backup is being downloaded from this node. Try another node, or try again later.",
         )
@@ -67,7 +67,7 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     audit.info("event=backup by=%s index=%d", user.login, head.index)
     name = f"deskraft-{head.cluster}-{head.index}.backup"
     extra = (("Content-Disposition", f'attachment; filename="{name}"'),)
-    answer = content_answer(b"", MEDIA_TYPE, head.index, extra=extra)
+    answer = content_response(b"", MEDIA_TYPE, head.index, extra=extra)
     answer.headers["Cache-Control"] = "no-store"
     answer.body = _paced(
         services.concurrency,
@@ -76,16 +76,16 @@ async def backup(context: RequestContext, _: None) -> web.Response:
     return answer
 
 
-async def _paced(concurrency: ConcurrencyLimits, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+async def _paced(concurrency: ConcurrencyLimits, chunks: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
     loop = asyncio.get_running_loop()
     give_up_at = loop.time() + MAX_BACKUP_SECONDS
     concurrency.backup = True
     try:
-        async for piece in pieces:
+        async for chunk in chunks:
             if loop.time() > give_up_at:
                 raise ConnectionError(f"the backup was not taken within {MAX_BACKUP_SECONDS:.0f} s")
-            if piece:
-                yield piece
+            if chunk:
+                yield chunk
             await asyncio.sleep(PAUSE_SECONDS)
     except UnavailableError as error:
         raise ConnectionError(f"the backup was interrupted: {error}") from None

@@ -10,7 +10,7 @@ from aiohttp import web
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.time_zones import shifted_spaces
 from deskraft.node.runtime import machine
@@ -18,10 +18,10 @@ from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.wire.cluster import CertificateView, DiagnosisView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/cluster/diagnosis",
     "Get this node's diagnostics",
     {200: DiagnosisView},
@@ -76,7 +76,7 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         lacks_backup_schedule=not replica.state.backup_schedule,
         shifted_spaces=await shifted_spaces(replica.state, replica.now_ms()),
     )
-    return json_answer(view, replica.applied_index)
+    return json_response(view, replica.applied_index)
 
 
 def _unlimited_spaces(state: State) -> list[str]:

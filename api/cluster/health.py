@@ -15,8 +15,8 @@ from deskraft.api.auth.services import Services
 from deskraft.api.cluster import metrics
 from deskraft.api.core.client_address import is_from_this_machine
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import content_answer, json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import content_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
@@ -37,10 +37,10 @@ SETUP_MS = 3_000  # after the bootstrap
 
 
 INSIDERS = ("unauthenticated", "not-in-scope", "forbidden", "password-change-needed", "factor-setup-needed")
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/cluster", "The cluster as this node sees it", {200: ClusterStatus}, access="node")
+@ROUTES.get("/api/v1/cluster", "The cluster as this node sees it", {200: ClusterStatus}, access="node")
 async def cluster(context: RequestContext, _: None) -> web.Response:
     """Administrators and holders of the cluster secret get every field; others get what a client needs.
 
@@ -50,7 +50,7 @@ async def cluster(context: RequestContext, _: None) -> web.Response:
     status = replace(
         status, members=[replace(member, url=url_of(context, member)) for member in status.members]
     )
-    return json_answer(status if _may_see_all(context) else _public(status), status.applied_index)
+    return json_response(status if _may_see_all(context) else _public(status), status.applied_index)
 
 
 def _may_see_all(context: RequestContext) -> bool:
@@ -59,7 +59,7 @@ def _may_see_all(context: RequestContext) -> bool:
         if context.services.member_tokens.opens(context.bearer_token()):
             return True
         return context.user_of(context.services.replica.state, context.identity()).role == "admin"
-    except Refusal:
+    except ApiError:
         return False
 
 
@@ -99,7 +99,7 @@ def url_of(context: RequestContext, member: MemberStatus) -> str:
     return url.replace("http://", "https://", 1) if context.client.origin.startswith("https:") else url
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/cluster/sightings",
     "List the cluster events that this node has observed",
     {200: SightingsView},
@@ -114,15 +114,15 @@ async def sightings(context: RequestContext, _: None) -> web.Response:
         SightingView(instant_of_ms(each.at_ms), each.kind, each.member_id, each.term)
         for each in services.replica.sightings()
     ]
-    return json_answer(SightingsView(services.node_id, seen), services.replica.applied_index)
+    return json_response(SightingsView(services.node_id, seen), services.replica.applied_index)
 
 
-@CALLS.get("/livez", "Whether the process is alive", {200: LiveView}, access="node")
+@ROUTES.get("/livez", "Whether the process is alive", {200: LiveView}, access="node")
 async def livez(context: RequestContext, _: None) -> web.Response:
-    return json_answer(LiveView("alive"), context.services.replica.applied_index)
+    return json_response(LiveView("alive"), context.services.replica.applied_index)
 
 
-@CALLS.get("/readyz", "Whether the node can serve", {200: ReadyView}, access="node")
+@ROUTES.get("/readyz", "Whether the node can serve", {200: ReadyView}, access="node")
 async def readyz(context: RequestContext, _: None) -> web.Response:
     """With the header `Deskraft-Require: archive` it must also have built the index of its archive: ask that before you stop the next
     member.
@@ -134,23 +134,23 @@ async def readyz(context: RequestContext, _: None) -> web.Response:
     if reason is None and _requires_archive(context) and replica.archive.is_indexing(replica.state):
         reason = f"this node has indexed {replica.archive.indexed_rows} of the {replica.state.archive.mark.rows} rows of its archive"
     if reason is not None:
-        raise Refusal("unavailable", reason)
-    return json_answer(ReadyView("ready"), replica.applied_index)
+        raise ApiError("unavailable", reason)
+    return json_response(ReadyView("ready"), replica.applied_index)
 
 
 def _requires_archive(context: RequestContext) -> bool:
-    """A header, because a rolling upgrade also asks earlier releases, which refuse unknown parameters. Raises `Refusal`."""
+    """A header, because a rolling upgrade also asks earlier releases, which refuse unknown parameters. Raises `ApiError`."""
     required = context.request.headers.get(REQUIRE_HEADER)
     if required not in (None, "archive"):
-        raise parameter_refusal(REQUIRE_HEADER, "must be archive")
+        raise parameter_error(REQUIRE_HEADER, "must be archive")
     return required is not None
 
 
 def _is_setting_up(services: Services) -> bool:
     """Whether entries that follow the birth by themselves are still to come. Some may never come, as beside an older program."""
     state, bootstrap = services.replica.state, services.config.bootstrap
-    founder = next(iter(state.accounts.users.values()), None)
-    if founder is None or services.replica.now_ms() - founder.created_at_ms >= SETUP_MS:
+    initial_member = next(iter(state.accounts.users.values()), None)
+    if initial_member is None or services.replica.now_ms() - initial_member.created_at_ms >= SETUP_MS:
         return False
     wanted = services.outbox.outbox.wants if services.outbox else {}
     return bool(
@@ -162,7 +162,7 @@ def _is_setting_up(services: Services) -> bool:
     )
 
 
-@CALLS.get(
+@ROUTES.get(
     "/metrics", "Prometheus metrics", {200: str}, access="node", problems=INSIDERS, media_type="text/plain"
 )
 async def prometheus(context: RequestContext, _: None) -> web.Response:
@@ -179,14 +179,14 @@ async def prometheus(context: RequestContext, _: None) -> web.Response:
         services.certificates,
         services.backups,
     )
-    return content_answer(text.encode(), metrics.MEDIA_TYPE, services.replica.applied_index)
+    return content_response(text.encode(), metrics.MEDIA_TYPE, services.replica.applied_index)
 
 
 def require_local_or_admin(context: RequestContext) -> None:
-    """Let programs of this machine pass, and administrators as far as this node knows. Raises `Refusal`."""
+    """Let programs of this machine pass, and administrators as far as this node knows. Raises `ApiError`."""
     if is_from_this_machine(context.request):
         return
     services = context.services
     state = services.replica.state
     if context.user_of(state, context.identity()).role != "admin":
-        raise Refusal("forbidden", "Only administrators may see this.")
+        raise ApiError("forbidden", "Only administrators may see this.")

@@ -14,7 +14,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.sealing import is_current, unseal
@@ -35,10 +35,10 @@ class RotateKeyBody(Body, frozen=True):
     revoke: bool = False
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/.well-known/jwks.json", "The public keys of access tokens", {200: JwksView}, access="public")
+@ROUTES.get("/.well-known/jwks.json", "The public keys of access tokens", {200: JwksView}, access="public")
 async def jwks(context: RequestContext, _: None) -> web.Response:
     state, services = await context.read_state(), context.services
     keys = [
@@ -55,10 +55,10 @@ async def jwks(context: RequestContext, _: None) -> web.Response:
         )
         if key is not None and not isinstance(key.verifies, bytes)
     ]
-    return json_answer(JwksView(keys), context.index)
+    return json_response(JwksView(keys), context.index)
 
 
-@CALLS.get("/api/v1/admin/keys", "Signing keys and data keys", {200: KeysView}, problems=("forbidden",))
+@ROUTES.get("/api/v1/admin/keys", "Signing keys and data keys", {200: KeysView}, problems=("forbidden",))
 async def list_all(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     services, now_ms = context.services, context.services.replica.now_ms()
@@ -66,10 +66,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
         [_signing_view(services, key, now_ms) for key in verifying_at(state.signing_keys, now_ms)],
         [_data_view(services.secret, key) for key in state.data_keys.values()],
     )
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/keys/rotate",
     "Rotate the signing key",
     {204: None},
@@ -90,7 +90,7 @@ async def rotate(context: RequestContext, body: RotateKeyBody) -> web.Response:
     algorithm = body.algorithm or before.algorithm
     key = await new_signing_key(context.services, algorithm, max_age_ms, context.remaining_seconds())
     outcome = await submit(context, RotateSigningKey(key, body.revoke), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
 def _signing_view(services: Services, key: SigningKey, now_ms: int) -> SigningKeyView:

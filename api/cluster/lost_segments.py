@@ -11,8 +11,8 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.node.archive.segments import name_of
 from deskraft.node.errors import ArchiveUnavailableError
@@ -35,10 +35,10 @@ class GiveUpSegmentBody(Body, frozen=True):
     ] = False
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/archive/give-up",
     "Give up a damaged segment of the archive",
     {200: GivenUpSegmentView},
@@ -55,41 +55,41 @@ async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Respo
     await require_admin(context)
     replica, segment = context.services.replica, body.segment
     if segment not in (known := replica.state.archive.view().segments):
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[("/segment", f"the archive has {len(known)} segments, numbered from 0")]
         )
-    if await _has_no_sound_copy(context, body):
+    if await _has_no_intact_copy(context, body):
         await submit(context, GiveUpSegment(segment), body)
     elif segment not in replica.state.archive.lost:
-        raise Refusal(
+        raise ApiError(
             "segment-not-lost",
             f"{name_of(segment)} is intact on {context.services.node_id}. Other members fetch it from there.",
         )
     lost = replica.state.archive.lost[segment]
-    return json_answer(GivenUpSegmentView(segment, name_of(segment), lost.count), context.index)
+    return json_response(GivenUpSegmentView(segment, name_of(segment), lost.count), context.index)
 
 
-async def _has_no_sound_copy(context: RequestContext, body: GiveUpSegmentBody) -> bool:
-    """Waits until this node has fetched a sound copy, or has asked every reachable member. Raises `Refusal`."""
+async def _has_no_intact_copy(context: RequestContext, body: GiveUpSegmentBody) -> bool:
+    """Waits until this node has fetched a sound copy, or has asked every reachable member. Raises `ApiError`."""
     replica = context.services.replica
-    while not await _is_sound_here(replica, body.segment):
+    while not await _is_intact_here(replica, body.segment):
         without = replica.members_without_segment(body.segment)
         unasked = [each for each in replica.status().members if each.id not in without]
         names = ", ".join(each.id for each in unasked)
         if not any(each.reachable or each.id == context.services.node_id for each in unasked):
             if unasked and not body.force:
-                raise Refusal(
+                raise ApiError(
                     "segment-not-lost",
                     f"Unreachable members may have an intact copy: {names}. Start them, or repeat with force.",
                 )
             return True
         if context.remaining_seconds() < POLL_SECONDS + COMMIT_SECONDS:
-            raise Refusal("unavailable", f"Still asking {names} for a copy. Nothing was done; try again.")
+            raise ApiError("unavailable", f"Still asking {names} for a copy. Nothing was done; try again.")
         await asyncio.sleep(POLL_SECONDS)
     return False
 
 
-async def _is_sound_here(replica: Replica, segment: int) -> bool:
+async def _is_intact_here(replica: Replica, segment: int) -> bool:
     try:
         await replica.archive.segment(replica.state.archive.view(), segment)
     except ArchiveUnavailableError:

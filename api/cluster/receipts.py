@@ -16,8 +16,8 @@ from deskraft.api.core.endpoint import DATE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.wire.cluster import ReceiptView
@@ -26,7 +26,7 @@ from deskraft.wire.spaces import SeatHistoryView, SlotView
 MINUTES_PER_DAY = 24 * 60
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _index(text: str) -> int | None:
@@ -36,7 +36,7 @@ def _index(text: str) -> int | None:
 def _parse_as_of(text: str) -> int:
     index = _index(text)
     if index is None:
-        raise parameter_refusal("as_of", "must be a log index")
+        raise parameter_error("as_of", "must be a log index")
     return index
 
 
@@ -48,7 +48,7 @@ AS_OF = Parameter(
 )
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/cluster/receipts/{index}",
     "Get this node's digest at an index",
     {200: ReceiptView},
@@ -62,17 +62,17 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
     replica = context.services.replica
     index = _index(context.request.match_info["index"])
     if index is None:
-        raise Refusal("not-found", "The index must be an integer.")
+        raise ApiError("not-found", "The index must be an integer.")
     digest = replica.receipt(index)
     if digest is None:
         raise _out_of_reach(index, replica.oldest_receipt, replica.applied_index)
     view = ReceiptView(
         context.services.node_id, index, digest.hex(), replica.oldest_receipt, replica.applied_index
     )
-    return json_answer(view, index)
+    return json_response(view, index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/seats/{seat_id}/day",
     "When a seat is taken on a day, now or as of an index",
     {200: SeatHistoryView},
@@ -92,7 +92,7 @@ async def seat_day(context: RequestContext, _: None) -> web.Response:
     space_id, seat_id = context.request.match_info["space_id"], context.request.match_info["seat_id"]
     space, days = state.spaces.by_id.get(space_id), state.occupancy.seat(space_id, seat_id)
     if space is None or days is None or is_hidden(state, context.reader_id(state), space_id, seat_id):
-        raise Refusal("not-found", "There is no such seat.")
+        raise ApiError("not-found", "There is no such seat.")
     zone, day = zone_of(space.timezone), context.query["date"]
     start_cell = first_instant(zone, day, 0) // CELL_SECONDS
     end_cell = -(-first_instant(zone, day, MINUTES_PER_DAY) // CELL_SECONDS)
@@ -111,7 +111,7 @@ async def seat_day(context: RequestContext, _: None) -> web.Response:
     view = SeatHistoryView(
         space_id, seat_id, day.isoformat(), space.timezone, index, digest.hex() if digest else None, taken
     )
-    return json_answer(view, index)
+    return json_response(view, index)
 
 
 def runs_of(bits: int) -> list[tuple[int, int]]:
@@ -128,13 +128,13 @@ def runs_of(bits: int) -> list[tuple[int, int]]:
     return runs
 
 
-def _out_of_reach(index: int, oldest: int, newest: int) -> Refusal:
+def _out_of_reach(index: int, oldest: int, newest: int) -> ApiError:
     if index > newest:
-        return Refusal(
+        return ApiError(
             "not-applied-yet",
             f"This node has applied entries up to index {newest}.",
-            members={"newest": newest},
+            extra_fields={"newest": newest},
         )
-    return Refusal(
-        "forgotten", f"The oldest index that this node retains is {oldest}.", members={"oldest": oldest}
+    return ApiError(
+        "forgotten", f"The oldest index that this node retains is {oldest}.", extra_fields={"oldest": oldest}
     )

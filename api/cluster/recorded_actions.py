@@ -28,7 +28,7 @@ from msgspec import Struct
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.statemachine.accounts.audit.model import NoteAct
 from deskraft.statemachine.state import State
@@ -76,13 +76,13 @@ async def once(
         note, scope=identity.user_id, key=key, body=body, session_id=identity.session_id
     )
     if not asked.ok:
-        raise Refusal(asked.code)
+        raise ApiError(asked.code)
     done_key = f"\n{asked.index}.{asked.position}"  # no client's key: those are printable
     if key is not None:
         state = await context.read_state()  # an outcome that is repeated may be older than the end of the act
         first = state.audit.at(asked.index, asked.position)
         target = target if first is None else msgspec.json.decode(first.detail, type=RecordedTarget)
-        if (recorded := _answer(state, context, done_key, kind)) is not None:
+        if (recorded := _recorded_response(state, context, done_key, kind)) is not None:
             return recorded
     context.stage = "writing"
     view = await carry_out(target)
@@ -92,13 +92,13 @@ async def once(
 async def noted(
     context: RequestContext, what: str, subject: str, detail: str, *, key: str | None = None
 ) -> None:
-    """Record an act. Raises `Refusal`, or what `Replica.execute` raises."""
+    """Record an act. Raises `ApiError`, or what `Replica.execute` raises."""
     note, identity = NoteAct(what, subject, detail), context.identity()
     outcome = await context.execute(
         note, scope=identity.user_id, key=key, body=EmptyBody(), session_id=identity.session_id
     )
     if not outcome.ok:
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
 
 
 async def _ended(context: RequestContext, act: RecordedAction, view: V, done_key: str, kind: type[V]) -> V:
@@ -107,17 +107,17 @@ async def _ended(context: RequestContext, act: RecordedAction, view: V, done_key
     detail = msgspec.json.encode(view).decode()
     try:
         await noted(context, act.done, act.subject, detail, key=done_key if keyed else None)
-    except (UnavailableError, OutcomeUnknownError, OverloadedError, Refusal) as error:
+    except (UnavailableError, OutcomeUnknownError, OverloadedError, ApiError) as error:
         if keyed:  # only the record makes a repetition answer alike: it is to be asked for again
             raise OutcomeUnknownError(str(error)) from None
         # The action is done, and the first record shows it. The session may have ended meanwhile, or this member stopped.
         audit.warning("event=unrecorded act=%s subject=%s reason=%s", act.done, act.subject, error)
         return view
     state = context.services.replica.state
-    return (_answer(state, context, done_key, kind) if keyed else None) or view
+    return (_recorded_response(state, context, done_key, kind) if keyed else None) or view
 
 
-def _answer(state: State, context: RequestContext, done_key: str, kind: type[V]) -> V | None:
+def _recorded_response(state: State, context: RequestContext, done_key: str, kind: type[V]) -> V | None:
     """The answer that the second record holds."""
     ended = state.outcome_of(context.identity().user_id, done_key)
     record = None if ended is None else state.audit.at(ended.index, ended.position)

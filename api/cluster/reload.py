@@ -22,8 +22,8 @@ from deskraft.api.auth.services import Services
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.cors import Origins
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.backup_locations import check_s3
@@ -32,7 +32,7 @@ from deskraft.node.config.delivery import with_passwords
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.config.reload import Reread, reread
 from deskraft.node.config.sealing import unseal
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.delivery.transports.factory import transports_of
 from deskraft.node.runtime import logs
 from deskraft.node.transport.certificates import Certificates
@@ -43,11 +43,11 @@ SECRET = "secret"  # noqa: S105 - what a changed secret file is called
 log = logging.getLogger("deskraft.node")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 async def take_up(services: Services) -> ReloadView:
-    """Read both files and apply them. Raises `Refusal` with one line when one of them is wrong; then nothing has changed."""
+    """Read both files and apply them. Raises `ApiError` with one line when one of them is wrong; then nothing has changed."""
     async with services.reloading:  # serialised, so that the latest read wins
         try:
             read, secret, certificates = await asyncio.to_thread(_read, services)
@@ -57,8 +57,8 @@ async def take_up(services: Services) -> ReloadView:
             )
         except (ConfigError, SecretError) as error:
             raise _refused(str(error)) from None
-        except Mistake as mistake:
-            raise _refused(f"cluster.yml: {mistake.key}: {mistake.text}") from None
+        except ConfigValueError as validation_error:
+            raise _refused(f"cluster.yml: {validation_error.key}: {validation_error.text}") from None
         # Nothing is awaited until all of it is in force.
         if lost := _lost_by(services, secret):
             raise _refused(
@@ -114,9 +114,9 @@ def _lost_by(services: Services, secret: Keyring) -> list[str]:
     ]
 
 
-def _refused(why: str) -> Refusal:
+def _refused(why: str) -> ApiError:
     log.warning("event=reload-refused: %s", why)
-    return Refusal("change-refused", f"Nothing was changed. {why}")
+    return ApiError("change-refused", f"Nothing was changed. {why}")
 
 
 def _listed(names: list[str]) -> str:
@@ -128,7 +128,7 @@ def reload_on_signal(services: Services) -> None:
     tasks = set[asyncio.Task[None]]()
 
     async def reload() -> None:
-        with suppress(Refusal):  # it is in the log
+        with suppress(ApiError):  # it is in the log
             await take_up(services)
 
     def begin() -> None:
@@ -139,7 +139,7 @@ def reload_on_signal(services: Services) -> None:
     asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, begin)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/reload",
     "Reload this node's configuration",
     {200: ReloadView},
@@ -156,4 +156,4 @@ async def reload(context: RequestContext, body: EmptyBody) -> web.Response:
 
     act = RecordedAction("asked-to-reload", "configuration-reloaded", context.services.node_id)
     view = await once(context, body, act, RecordedTarget(), carry_out, ReloadView)
-    return json_answer(view, context.index)
+    return json_response(view, context.index)

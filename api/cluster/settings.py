@@ -10,13 +10,13 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.statemachine.accounts.registration.model import Registration, RegistrationRule, SetRegistration
-from deskraft.statemachine.accounts.registration.rules import asks_for_address
+from deskraft.statemachine.accounts.registration.rules import requires_address
 from deskraft.statemachine.cluster.backups.model import LOCATION_PATTERN, ScheduleBackups
 from deskraft.statemachine.cluster.backups.rules import OFF
 from deskraft.statemachine.limits import (
@@ -83,18 +83,18 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
     ] = UNSET
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/settings", "Settings of the whole cluster", {200: SettingsView}, problems=("forbidden",)
 )
 async def get(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return json_answer(_view(state), context.index)
+    return json_response(_view(state), context.index)
 
 
-@CALLS.patch(
+@ROUTES.patch(
     "/api/v1/admin/settings",
     "Change settings of the whole cluster",
     {200: SettingsView},
@@ -111,18 +111,18 @@ async def change(context: RequestContext, body: SettingsBody) -> web.Response:
     if wanted is not UNSET:
         if rule is not None:
             reason = "cannot be combined with registration settings: send those in a separate request"
-            raise Refusal("invalid-body", errors=[("/backups", reason)])
+            raise ApiError("invalid-body", errors=[("/backups", reason)])
         schedule = (
             OFF if wanted is None else ScheduleBackups(wanted.every_minutes, wanted.keep, wanted.folder)
         )
         await submit(context, schedule, body)
     elif rule is not None:
         await submit(context, SetRegistration(rule), body)
-    return json_answer(_view(context.services.replica.state), context.index)
+    return json_response(_view(context.services.replica.state), context.index)
 
 
 def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
-    """The new registration rule; None when the body does not set one. Raises `Refusal`."""
+    """The new registration rule; None when the body does not set one. Raises `ApiError`."""
     given = (
         body.registration,
         body.mail_domains,
@@ -139,7 +139,7 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         domains = tuple(dict.fromkeys(each.lower().removeprefix("@") for each in body.mail_domains))
         for number, each in enumerate(domains):
             if not is_address(f"x@{each}"):
-                raise Refusal("invalid-body", errors=[(f"/mail_domains/{number}", "is not a domain")])
+                raise ApiError("invalid-body", errors=[(f"/mail_domains/{number}", "is not a domain")])
     rule = RegistrationRule(
         before.registration if body.registration is UNSET else body.registration,
         domains,
@@ -149,11 +149,11 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         before.lapse_days if body.lapse_days is UNSET else body.lapse_days,
     )
     if 0 < rule.lapse_days < MIN_LAPSE_DAYS:
-        raise Refusal("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
+        raise ApiError("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
     if rule.registration == "domain" and not domains:
-        raise Refusal("invalid-body", errors=[("/mail_domains", "must contain at least one domain")])
-    if asks_for_address(rule) and not sends_mail(state):
-        raise Refusal("no-mail")
+        raise ApiError("invalid-body", errors=[("/mail_domains", "must contain at least one domain")])
+    if requires_address(rule) and not sends_mail(state):
+        raise ApiError("no-mail")
     return rule
 
 

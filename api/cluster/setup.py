@@ -6,16 +6,16 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.node.config.placeholder import placeholder_id
 from deskraft.wire.spaces import SetupView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/setup", "What is set up, and what is left", {200: SetupView}, problems=("forbidden",)
 )
 async def setup(context: RequestContext, _: None) -> web.Response:
@@ -30,4 +30,4 @@ async def setup(context: RequestContext, _: None) -> web.Response:
         has_public_url=bool(config.web.public_url),
         has_second_factor=user.id in state.accounts.factors,
     )
-    return json_answer(view, context.index)
+    return json_response(view, context.index)

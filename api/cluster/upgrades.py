@@ -7,15 +7,15 @@ from aiohttp import web
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import UpgradeBody
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades
 from deskraft.wire.cluster import UpgradeView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/upgrade",
     "Hold or release upgrades of the cluster's version",
     {200: UpgradeView},
@@ -25,4 +25,4 @@ CALLS = Routes()
 )
 async def hold(context: RequestContext, body: UpgradeBody) -> web.Response:
     await submit(context, HoldUpgrades(body.held), body)
-    return json_answer(UpgradeView(context.services.replica.state.version, body.held), context.index)
+    return json_response(UpgradeView(context.services.replica.state.version, body.held), context.index)

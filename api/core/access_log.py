@@ -40,7 +40,7 @@ class RequestInfo(NamedTuple):
 
 
 _BROKEN = RequestInfo("-", "-")  # HTTP that cannot be read never reaches a dispatcher, and has no headers
-REQUEST_INFO = web.RequestKey("told", RequestInfo)
+REQUEST_INFO = web.RequestKey("info", RequestInfo)
 PERSON = web.RequestKey("person", str)  # the id of the user whom the access token speaks for
 _ID = web.RequestKey("id", str)
 

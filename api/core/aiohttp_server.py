@@ -29,8 +29,8 @@ from aiohttp.http_exceptions import HttpProcessingError
 
 from deskraft.api.core.aiohttp_internals import advance_pipeline, discard_pipeline, handler_factory
 from deskraft.api.core.client_address import is_loopback
-from deskraft.api.core.problems import MEDIA_TYPE, Refusal
-from deskraft.api.core.responses import INDEX_HEADER, problem_answer
+from deskraft.api.core.problems import MEDIA_TYPE, ApiError
+from deskraft.api.core.responses import INDEX_HEADER, problem_response
 from deskraft.node.replica import Replica
 from deskraft.node.runtime.garbage_collector import drop_frames
 from deskraft.node.runtime.timers import until_next
@@ -200,7 +200,9 @@ class _Server(web.Server):
         code = "bad-request" if status < 500 else "internal"
         log.log(logging.DEBUG if status < 500 else logging.ERROR, "event=bad-request", exc_info=error)
         drop_frames(error)
-        response = problem_answer(Refusal(code, headers={"Connection": "close"}), self.replica.applied_index)
+        response = problem_response(
+            ApiError(code, headers={"Connection": "close"}), self.replica.applied_index
+        )
         response.force_close()
         return response
 
@@ -265,7 +267,7 @@ class ApiRunner(web.ServerRunner):
 
 
 class TlsSite(web.BaseSite):
-    """HTTPS and HTTP on one port. `certificate` is asked for each connection; whether a request may come in clear is judged by its dispatcher."""
+    """HTTPS and HTTP on one port. `certificate` is asked for each connection; whether a request may come in clear is checked by its dispatcher."""
 
     def __init__(
         self,
@@ -322,7 +324,7 @@ def _peer_of(transport: asyncio.BaseTransport) -> str:
 
 
 def _too_many(index: int) -> bytes:
-    refusal = Refusal(
+    refusal = ApiError(
         "unavailable",
         "This node has too many connections. Try another node.",
         headers={"Connection": "close"},

@@ -8,7 +8,7 @@ from datetime import date
 from deskraft.api.core.local_time import window_of
 from deskraft.api.core.people import person_view
 from deskraft.statemachine.accounts.users.model import ERASED
-from deskraft.statemachine.archive.settling import cutoff_cell
+from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import NO_END, Assignment
 from deskraft.statemachine.booking.assignments.rules import booked_days

@@ -79,16 +79,16 @@ def _standard_hops(text: str) -> Iterator[_Hop]:
 
 def _elements_from_right(text: str) -> Iterator[str]:
     """Split at unquoted commas from the right, so that a client's unclosed quote affects only its own element."""
-    pieces: list[str] = []  # of the element at hand, the last one first
+    chunks: list[str] = []  # of the element at hand, the last one first
     quotes = 0
-    for piece in reversed(text.split(",")):
-        pieces.append(piece)
-        quotes += piece.count('"')
+    for chunk in reversed(text.split(",")):
+        chunks.append(chunk)
+        quotes += chunk.count('"')
         if quotes % 2 == 0:
-            yield ",".join(reversed(pieces))
-            pieces, quotes = [], 0
-    if pieces:
-        yield ",".join(reversed(pieces))
+            yield ",".join(reversed(chunks))
+            chunks, quotes = [], 0
+    if chunks:
+        yield ",".join(reversed(chunks))
 
 
 def _usual_hops(request: web.BaseRequest, text: str) -> Iterator[_Hop]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 
 MAX_REPORTS = 2  # at work at a time
 
@@ -20,9 +20,9 @@ class ConcurrencyLimits:
 
     @contextmanager
     def report(self) -> Iterator[None]:
-        """Hold a slot while a report is built. Raises `Refusal` when none is free."""
+        """Hold a slot while a report is built. Raises `ApiError` when none is free."""
         if self.reports >= MAX_REPORTS:
-            raise Refusal(
+            raise ApiError(
                 "overloaded", "This node is busy with other reports. Try another node, or try again later."
             )
         self.reports += 1

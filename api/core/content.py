@@ -1,6 +1,6 @@
 """A cache of encoded response bodies, each with its hash and gzip form.
 
-An entry of `KeptAnswers` records the log index it was built from, and the interval in which it is valid (a
+An entry of `ResponseCache` records the log index it was built from, and the interval in which it is valid (a
 booking becomes `completed` when it ends). A lookup passes the index of the last relevant change
 (`statemachine.store.last_changes`). So a hit is never stale, and saves only the encoding.
 """
@@ -24,8 +24,8 @@ GZIP_LEVEL = 1  # shrinks a day page to a twentieth; the best level gains little
 _GZIP_HEAD = b"\x1f\x8b\x08\0\0\0\0\0\0\xff"  # RFC 1952: deflate, no flags, no time, unknown system
 _LAST_BLOCK = b"\x03\0"  # RFC 1951: final, fixed codes, empty
 _GZIP_TAIL = struct.Struct("<II")  # CRC-32 and length of the body
-# A piece is some kilobytes. Clearing zlib's default 256 KiB of tables would take longer than compressing it.
-_PIECE_WINDOW_BITS, _PIECE_MEMORY_LEVEL = 13, 5
+# A chunk is some kilobytes. Clearing zlib's default 256 KiB of tables would take longer than compressing it.
+_CHUNK_WINDOW_BITS, _CHUNK_MEMORY_LEVEL = 13, 5
 
 FOR_EVER = 1 << 62  # in ms since 1970
 
@@ -60,7 +60,7 @@ class Content:
     def deflated(self) -> bytes:
         """The body as deflate blocks that refer to nothing before them and end on a byte boundary, so others can follow."""
         if self._deflated is None:
-            packer = zlib.compressobj(GZIP_LEVEL, zlib.DEFLATED, -_PIECE_WINDOW_BITS, _PIECE_MEMORY_LEVEL)
+            packer = zlib.compressobj(GZIP_LEVEL, zlib.DEFLATED, -_CHUNK_WINDOW_BITS, _CHUNK_MEMORY_LEVEL)
             self._deflated = packer.compress(self.body) + packer.flush(zlib.Z_SYNC_FLUSH)
         return self._deflated
 
@@ -79,23 +79,23 @@ class Content:
 
 
 class JoinedContent(Content):
-    """A body made of pieces that other bodies share. Each piece is hashed and compressed once, for all of them.
+    """A body made of chunks that other bodies share. Each chunk is hashed and compressed once, for all of them.
 
     The result is a single gzip member, because browsers stop reading after the first.
     """
 
-    __slots__ = ("_pieces",)
+    __slots__ = ("_chunks",)
 
-    def __init__(self, pieces: Sequence[Content]) -> None:
-        super().__init__(b"".join([piece.body for piece in pieces]))
-        self._pieces = pieces
+    def __init__(self, chunks: Sequence[Content]) -> None:
+        super().__init__(b"".join([chunk.body for chunk in chunks]))
+        self._chunks = chunks
 
     def _hashed(self) -> bytes:
-        return "".join([piece.tag for piece in self._pieces]).encode()
+        return "".join([chunk.tag for chunk in self._chunks]).encode()
 
     def _compress(self) -> bytes:
         tail = _GZIP_TAIL.pack(zlib.crc32(self.body), len(self.body))
-        return b"".join([_GZIP_HEAD, *[piece.deflated for piece in self._pieces], _LAST_BLOCK, tail])
+        return b"".join([_GZIP_HEAD, *[chunk.deflated for chunk in self._chunks], _LAST_BLOCK, tail])
 
 
 class _Kept(NamedTuple):
@@ -105,7 +105,7 @@ class _Kept(NamedTuple):
     until_ms: int
 
 
-class KeptAnswers:
+class ResponseCache:
     """An LRU cache of at most MAX_KEPT_BYTES."""
 
     def __init__(self, max_bytes: int = MAX_KEPT_BYTES) -> None:
@@ -136,6 +136,6 @@ class KeptAnswers:
 
 
 def _size_bytes(content: Content) -> int:
-    """Estimated memory: the body, a tenth more for gzip, and about 1 KB of objects. Pieces may outlive their own entries."""
+    """Estimated memory: the body, a tenth more for gzip, and about 1 KB of objects. Chunks may outlive their own entries."""
     copies = 2 if isinstance(content, JoinedContent) else 1
     return copies * len(content.body) * 11 // 10 + 1_000

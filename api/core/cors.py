@@ -10,7 +10,7 @@ import time
 from functools import lru_cache
 from ipaddress import ip_address
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.replica import Replica
 
@@ -47,7 +47,7 @@ class Origins:
         return origin in self._origins
 
     def refuse_wrong_host(self, called: str) -> None:
-        """Raise `Refusal("wrong-host")` unless its clients may call this node so: by an address, or a name that it knows.
+        """Raise `ApiError("wrong-host")` unless its clients may call this node so: by an address, or a name that it knows.
 
         `called`: the origin to which the client believes to talk.
 
@@ -60,7 +60,7 @@ class Origins:
         name = host.rpartition(":")[0] if host.rpartition(":")[2].isdigit() else host
         known = name == "localhost" or _is_address(name.strip("[]"))
         if not known and not self.allows(f"http://{host}") and not self.allows(f"https://{host}"):
-            raise Refusal("wrong-host")
+            raise ApiError("wrong-host")
 
     def _refresh(self, age_seconds: float) -> None:
         now = time.monotonic()

@@ -26,20 +26,20 @@ from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.etags import tagged
 from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.local_time import UnknownZoneError
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.responses import (
     DIGEST_HEADER,
     INDEX_HEADER,
     REQUEST_HEADER,
     ContentResponse,
-    empty_answer,
-    problem_answer,
+    empty_response,
+    problem_response,
 )
 from deskraft.api.core.services import CoreServices
-from deskraft.node.archive.turns import CALLER
+from deskraft.node.archive.fair_queue import CALLER
 from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import (
-    NoRoomError,
+    DiskFullError,
     NotYetError,
     OutcomeUnknownError,
     OverloadedError,
@@ -97,7 +97,7 @@ class Dispatcher:
         began = perf_counter()  # uvloop's own clock counts whole milliseconds
         services.metrics.in_flight += 1
         try:
-            response = await self._answer(request, services.deadlines.loop.time())
+            response = await self._respond(request, services.deadlines.loop.time())
         finally:
             services.metrics.in_flight -= 1
         headers, status = response.headers, response.status
@@ -127,9 +127,9 @@ class Dispatcher:
             if request.transport is not None and not request.transport.is_closing():
                 request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
             return None
-        return problem_answer(Refusal("expectation-failed"), self._services.replica.applied_index)
+        return problem_response(ApiError("expectation-failed"), self._services.replica.applied_index)
 
-    async def _answer(self, request: web.Request, began: float) -> web.Response:
+    async def _respond(self, request: web.Request, began: float) -> web.Response:
         services = self._services
         call = self._calls.get(request.method)
         if call is None:
@@ -172,8 +172,8 @@ class Dispatcher:
                 return answer
         except Exception as error:  # noqa: BLE001 - every failure becomes an answer; unknown ones are logged
             # Never a name of this frame: the traceback of a refusal holds the frame, and a cycle is left to the collector.
-            answer = problem_answer(
-                self._refusal(error, context), context.index or services.replica.applied_index
+            answer = problem_response(
+                self._api_error(error, context), context.index or services.replica.applied_index
             )
             drop_frames(error)  # the request keeps the error of a broken upload: another cycle
             if isinstance(error, ArchiveUnavailableError):
@@ -189,51 +189,51 @@ class Dispatcher:
         certificate = self._services.certificates.api
         return certificate is not None and certificate.required and not (request.secure or self._in_clear)
 
-    def _refusal(self, error: Exception, context: HttpContext) -> Refusal:
+    def _api_error(self, error: Exception, context: HttpContext) -> ApiError:
         match error:
-            case Refusal():
+            case ApiError():
                 return error
-            case NoRoomError():
-                return Refusal("no-room")
+            case DiskFullError():
+                return ApiError("no-room")
             case NotYetError():
-                return Refusal("not-yet", str(error), members={"waits_for": error.members})
+                return ApiError("not-yet", str(error), extra_fields={"waits_for": error.members})
             case UnavailableError():
-                return Refusal("unavailable", str(error))
+                return ApiError("unavailable", str(error))
             case OutcomeUnknownError():
-                return Refusal("outcome-unknown")
+                return ApiError("outcome-unknown")
             case UnknownZoneError():
                 log.warning("event=unknown-zone route=%s: %s", self._route, error)
                 if context.stage in ("writing", "written"):
-                    return Refusal("outcome-unknown")  # it is done, and cannot be shown here
-                return Refusal("unavailable", str(error))
+                    return ApiError("outcome-unknown")  # it is done, and cannot be shown here
+                return ApiError("unavailable", str(error))
             case OverloadedError():
-                return Refusal("overloaded", str(error))
+                return ApiError("overloaded", str(error))
             case TimeoutError() if context.stage == "receiving":
-                return Refusal("request-timeout", headers={"Connection": "close"})
+                return ApiError("request-timeout", headers={"Connection": "close"})
             case TimeoutError() if context.stage == "writing":
-                return Refusal("outcome-unknown")
+                return ApiError("outcome-unknown")
             case TimeoutError():
-                return Refusal("unavailable", "The request timed out.")
+                return ApiError("unavailable", "The request timed out.")
             case web.HTTPRequestEntityTooLarge():
-                return Refusal("body-too-large", headers={"Connection": "close"})
+                return ApiError("body-too-large", headers={"Connection": "close"})
             case web.RequestPayloadError() | BadHttpMessage():
-                return Refusal("bad-request", "The body cannot be read.", headers={"Connection": "close"})
+                return ApiError("bad-request", "The body cannot be read.", headers={"Connection": "close"})
             case ConnectionError():
-                return Refusal("bad-request", "The connection was lost.", headers={"Connection": "close"})
+                return ApiError("bad-request", "The connection was lost.", headers={"Connection": "close"})
             case _:
                 return self._internal(error, context)
 
-    def _internal(self, error: Exception, context: HttpContext) -> Refusal:
+    def _internal(self, error: Exception, context: HttpContext) -> ApiError:
         incident = id_of(context.request)
         log.error("event=internal-error incident=%s route=%s", incident, self._route, exc_info=error)
         if context.stage in ("writing", "written"):
-            return Refusal("outcome-unknown", members={"incident": incident})
-        return Refusal("internal", f"It has been logged as {incident}.", members={"incident": incident})
+            return ApiError("outcome-unknown", extra_fields={"incident": incident})
+        return ApiError("internal", f"It has been logged as {incident}.", extra_fields={"incident": incident})
 
     def _without_call(self, request: web.Request) -> web.Response:
         index = self._services.replica.applied_index
         if not self._calls:
-            return problem_answer(Refusal("not-found"), index)
+            return problem_response(ApiError("not-found"), index)
         if request.method == "OPTIONS":
             preflight = [("Allow", self._allow)]
             if "Access-Control-Request-Method" in request.headers:
@@ -242,8 +242,8 @@ class Dispatcher:
                     ("Access-Control-Allow-Headers", ALLOWED_HEADERS),
                     ("Access-Control-Max-Age", _PREFLIGHT_SECONDS),
                 ]
-            return empty_answer(index, extra=preflight)
-        return problem_answer(Refusal("method-not-allowed", headers={"Allow": self._allow}), index)
+            return empty_response(index, extra=preflight)
+        return problem_response(ApiError("method-not-allowed", headers={"Allow": self._allow}), index)
 
     def _allow_origin(self, request: web.Request, response: web.Response) -> None:
         response.headers.add("Vary", "Origin")
@@ -261,7 +261,7 @@ class Dispatcher:
 def _sent_to_https(request: web.Request, index: int) -> web.Response:
     """Redirect browsers. Programs get an error, so that sending passwords in clear does not go unnoticed."""
     if request.method == "GET" and "text/html" in request.headers.get("Accept", ""):
-        return empty_answer(
+        return empty_response(
             index, status=308, extra=[("Location", f"https://{request.host}{request.raw_path}")]
         )
-    return problem_answer(Refusal("https-only", headers={"Connection": "close"}), index)
+    return problem_response(ApiError("https-only", headers={"Connection": "close"}), index)

@@ -14,7 +14,7 @@ from aiohttp import web
 
 from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
-from deskraft.api.core.problems import parameter_refusal
+from deskraft.api.core.problems import parameter_error
 
 DEFAULT_LIMIT = 50
 MAX_LIMIT = 200  # beyond it: 422
@@ -41,7 +41,7 @@ pages of the cluster, who are known by a cookie (`api/accounts/sessions/browser.
 
 @dataclass(frozen=True)
 class Parameter:
-    """A query parameter. `parse` returns an immutable value or raises `Refusal`. Values are cached, so they depend on the text alone."""
+    """A query parameter. `parse` returns an immutable value or raises `ApiError`. Values are cached, so they depend on the text alone."""
 
     name: str
     description: str
@@ -150,7 +150,7 @@ class Endpoint(Route):
 def _choice(name: str, values: tuple[str, ...]) -> Callable[[str], str]:
     def parse(text: str) -> str:
         if text not in values:
-            raise parameter_refusal(name, "must be one of " + ", ".join(values))
+            raise parameter_error(name, "must be one of " + ", ".join(values))
         return text
 
     return parse
@@ -163,13 +163,13 @@ def choice(name: str, values: tuple[str, ...], description: str) -> Parameter:
 
 def _parse_limit(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) <= 9 and 1 <= int(text) <= MAX_LIMIT):
-        raise parameter_refusal("limit", f"must be a whole number from 1 to {MAX_LIMIT}")
+        raise parameter_error("limit", f"must be a whole number from 1 to {MAX_LIMIT}")
     return int(text)
 
 
 def _parse_cursor(text: str) -> str:
     if not text or len(text) > MAX_CURSOR_CHARACTERS:
-        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
+        raise parameter_error("cursor", "is not a cursor returned by this endpoint")
     return text
 
 
@@ -179,7 +179,7 @@ def day_parameter(name: str, description: str, *, required: bool) -> Parameter:
     def parse(text: str) -> date:
         day = parse_date(text)
         if day is None:
-            raise parameter_refusal(
+            raise parameter_error(
                 name, f"must be a date such as 2026-12-01, from {FIRST_YEAR} to {LAST_YEAR}"
             )
         return day
@@ -193,7 +193,7 @@ def id_parameter(name: str, description: str, *, required: bool = False) -> Para
 
     def parse(text: str) -> str:
         if not 0 < len(text) <= MAX_NAME_CHARACTERS:
-            raise parameter_refusal(name, f"must be an id of 1 to {MAX_NAME_CHARACTERS} characters")
+            raise parameter_error(name, f"must be an id of 1 to {MAX_NAME_CHARACTERS} characters")
         return text
 
     schema = {"type": "string", "minLength": 1, "maxLength": MAX_NAME_CHARACTERS}
@@ -202,7 +202,7 @@ def id_parameter(name: str, description: str, *, required: bool = False) -> Para
 
 def _parse_space(text: str) -> str:
     if not text or len(text) > MAX_NAME_CHARACTERS:
-        raise parameter_refusal("space_id", "is not the id of a space")
+        raise parameter_error("space_id", "is not the id of a space")
     return text
 
 
@@ -245,7 +245,7 @@ def text_parameter(name: str, description: str, pattern: str = "[ -~]*") -> Para
 
     def parse(text: str) -> str:
         if not re.fullmatch(pattern, text):
-            raise parameter_refusal(name, f"must match {pattern}")
+            raise parameter_error(name, f"must match {pattern}")
         return text
 
     return Parameter(name, description, {"type": "string", "pattern": f"^{pattern}$"}, parse)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from deskraft.api.core.responses import ContentResponse, empty_answer
+from deskraft.api.core.responses import ContentResponse, empty_response
 
 _OF_THE_BODY = frozenset({"Content-Type", "Content-Length", "Content-Disposition", "Content-Encoding"})
 
@@ -32,7 +32,7 @@ def tagged(request: web.Request, answer: web.Response, *, shared: bool, weak: bo
         ",".join(request.headers.getall("If-None-Match")), tag
     ):
         return answer
-    same = empty_answer(0, status=304)
+    same = empty_response(0, status=304)
     same.headers.update((name, value) for name, value in headers.items() if name not in _OF_THE_BODY)
     return same
 

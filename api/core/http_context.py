@@ -17,9 +17,9 @@ from deskraft.api.core.bodies import Body
 from deskraft.api.core.client_address import Client, client_of
 from deskraft.api.core.endpoint import Endpoint
 from deskraft.api.core.json_body import decode_body
-from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.services import CoreServices
-from deskraft.node.archive.turns import CALLER
+from deskraft.node.archive.fair_queue import CALLER
 from deskraft.statemachine.state import State
 
 MAX_KEY_CHARACTERS = 255  # beyond it: 422
@@ -38,13 +38,13 @@ def _parse_query(call: Endpoint, raw_query: str) -> dict[str, Any]:
         if name not in call.parameters:
             if call.external:
                 continue
-            raise parameter_refusal(name[:50], "is not a parameter of this endpoint")
+            raise parameter_error(name[:50], "is not a parameter of this endpoint")
         if name in query:
-            raise parameter_refusal(name, "is listed twice")
+            raise parameter_error(name, "is listed twice")
         query[name] = call.parameters[name].parse(text)
     for parameter in call.query:
         if parameter.required and parameter.name not in query:
-            raise parameter_refusal(parameter.name, "is missing")
+            raise parameter_error(parameter.name, "is missing")
     return query
 
 
@@ -105,7 +105,7 @@ class HttpContext(ABC):
         return self._client
 
     def read_query(self) -> None:
-        """Parse the query as the call declares it. Raises `Refusal` for anything else."""
+        """Parse the query as the call declares it. Raises `ApiError` for anything else."""
         call, text = self.call, self.request.rel_url.raw_query_string
         if call.external or len(text) > MAX_CACHED_QUERY_CHARACTERS:  # external ones hold one-time codes
             self.query = _parse_query(call, text)
@@ -113,18 +113,18 @@ class HttpContext(ABC):
             self.query = _cached_query(call, text).copy()
 
     async def read_body(self, kind: type[Body]) -> Body:
-        """The decoded body. Raises `Refusal` (400, 408, 413, 415, 422)."""
+        """The decoded body. Raises `ApiError` (400, 408, 413, 415, 422)."""
         data = await self.read_bytes()
         if not data and self.call.body_optional:
             return kind()
         if self.request.headers.get("Content-Type") != "application/json":
             self._refuse_media_type()
         if (most := self.call.max_body_values) and sum(map(data.count, (b",", b"[", b"{"))) > most:
-            raise Refusal("body-too-large", f"The limit is {most} JSON values.")
+            raise ApiError("body-too-large", f"The limit is {most} JSON values.")
         return decode_body(data, kind)
 
     async def read_bytes(self) -> bytes:
-        """The body as it was sent; it can be read once. Raises `Refusal` (413)."""
+        """The body as it was sent; it can be read once. Raises `ApiError` (413)."""
         if (length := self.request.content_length) is not None:
             self._refuse_length(length)
         if (content := self.request.content).is_eof():  # it came with the headers
@@ -139,17 +139,17 @@ class HttpContext(ABC):
     def _refuse_length(self, length: int) -> None:
         limit = self.call.max_body_bytes
         if length > limit:
-            raise Refusal("body-too-large", f"The limit is {limit} bytes.", headers={"Connection": "close"})
+            raise ApiError("body-too-large", f"The limit is {limit} bytes.", headers={"Connection": "close"})
 
     def _refuse_media_type(self) -> None:
         if (
             self.request.content_type != "application/json"
             or (self.request.charset or "utf-8").lower() != "utf-8"
         ):
-            raise Refusal("unsupported-media-type", headers={"Accept-Post": "application/json"})
+            raise ApiError("unsupported-media-type", headers={"Accept-Post": "application/json"})
 
     def idempotency_key(self) -> str | None:
-        """The client's key, or None. Raises `Refusal`."""
+        """The client's key, or None. Raises `ApiError`."""
         keys = self.request.headers.getall("Idempotency-Key", ())
         if not keys:
             return None
@@ -160,11 +160,11 @@ class HttpContext(ABC):
             or not (key.isascii() and key.isprintable())
         ):
             detail = f"must be 1 to {MAX_KEY_CHARACTERS} printable ASCII characters, given once"
-            raise parameter_refusal("Idempotency-Key", detail)
+            raise parameter_error("Idempotency-Key", detail)
         return key
 
     def if_match(self) -> str | None:
-        """The revision that `If-Match` names; None without one, or for any. Raises `Refusal`.
+        """The revision that `If-Match` names; None without one, or for any. Raises `ApiError`.
 
         The part of an ETag after the revision identifies a view (`api.core.serializers.etag`), and a change is not made to a view.
         """
@@ -173,23 +173,23 @@ class HttpContext(ABC):
             return None
         found = _ETAG.fullmatch(text)
         if found is None:
-            raise parameter_refusal("If-Match", 'must be one ETag such as "12.0", or *')
+            raise parameter_error("If-Match", 'must be one ETag such as "12.0", or *')
         return found[1]
 
     def bearer_token(self) -> str:
-        """The unverified token in `Authorization`. Raises `Refusal` without one."""
+        """The unverified token in `Authorization`. Raises `ApiError` without one."""
         values = self.request.headers.getall("Authorization", ())
         if len(values) != 1 or len(values[0]) > MAX_AUTHORIZATION_CHARACTERS:
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         scheme, _, token = values[0].partition(" ")
         if scheme.lower() != "bearer":
-            raise Refusal("unauthenticated")
+            raise ApiError("unauthenticated")
         return token.strip()
 
     async def wait_for_min_index(self, text: str) -> None:
-        """Honour `Deskraft-Min-Index`. Raises `Refusal` or UnavailableError."""
+        """Honour `Deskraft-Min-Index`. Raises `ApiError` or UnavailableError."""
         if not (text.isascii() and text.isdigit() and len(text) <= MAX_INDEX_DIGITS):
-            raise parameter_refusal("Deskraft-Min-Index", "must be a log index")
+            raise parameter_error("Deskraft-Min-Index", "must be a log index")
         index = int(text)
         if index > self.services.replica.applied_index:
             await self.services.replica.wait_until_applied(index, self.remaining_seconds())
@@ -208,8 +208,8 @@ class HttpContext(ABC):
 
     @abstractmethod
     async def authenticate(self) -> None:
-        """Identify the caller. Raises `Refusal`."""
+        """Identify the caller. Raises `ApiError`."""
 
     @abstractmethod
     async def check_token_spaces(self, body: Body | None) -> None:
-        """Raises `Refusal` unless the request stays within `token_spaces`."""
+        """Raises `ApiError` unless the request stays within `token_spaces`."""

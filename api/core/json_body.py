@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 import msgspec
 
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 
 MAX_ERRORS_SHOWN = 20  # beyond it: further errors of a body are not listed
 
@@ -37,11 +37,11 @@ def _fields(kind: type[Body]) -> dict[str, msgspec.structs.FieldInfo]:
 
 
 def decode_body(data: bytes, kind: type[B]) -> B:
-    """The body as `kind`. Raises `Refusal` with 400 or 422."""
+    """The body as `kind`. Raises `ApiError` with 400 or 422."""
     try:
         body: B = _decoder(kind).decode(data)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
-        raise _refusal(data, kind) from None
+        raise _api_error(data, kind) from None
     # Finds repeated keys, of which msgspec silently takes the last, and invisible characters.
     body.__dict__["sent"] = _parse_strictly(data)
     return body
@@ -49,7 +49,7 @@ def decode_body(data: bytes, kind: type[B]) -> B:
 
 INVISIBLE = re.compile("[\\x00-\\x1f\\x7f-\\x9f\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069]")
 # `logins`; passwords are never shown; tables have lines, and their reader looks at each cell
-_JUDGED_ELSEWHERE = frozenset({"login", "password", "old_password", "new_password", "csv"})
+_CHECKED_ELSEWHERE = frozenset({"login", "password", "old_password", "new_password", "csv"})
 
 
 class _MemberError(ValueError):
@@ -64,7 +64,7 @@ class _MemberError(ValueError):
 def _checked_pairs(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     for key, value in pairs:
         texts = value if isinstance(value, list) else (value,)
-        if key not in _JUDGED_ELSEWHERE and any(
+        if key not in _CHECKED_ELSEWHERE and any(
             isinstance(each, str) and INVISIBLE.search(each) for each in texts
         ):
             raise _MemberError(
@@ -99,25 +99,25 @@ def _parse_strictly(data: bytes) -> Any:
         return (_STRICT if may_hide else _UNIQUE).decode(text)
     except _MemberError as error:
         pointer = _pointer_step(error.key)
-        raise Refusal("invalid-body", errors=[(pointer, error.detail)]) from None
+        raise ApiError("invalid-body", errors=[(pointer, error.detail)]) from None
     except UnicodeDecodeError as error:
-        raise Refusal("broken-json", f"Not UTF-8 at byte {error.start}.") from None
+        raise ApiError("broken-json", f"Not UTF-8 at byte {error.start}.") from None
     except json.JSONDecodeError as error:
         detail = f"{error.msg} at line {error.lineno}, column {error.colno}."
-        raise Refusal("broken-json", detail) from None
+        raise ApiError("broken-json", detail) from None
     except RecursionError:
-        raise Refusal("broken-json", "Nested too deeply.") from None
+        raise ApiError("broken-json", "Nested too deeply.") from None
     except ValueError as error:  # NaN, or a number of too many digits
-        raise Refusal("broken-json", str(error)[:200]) from None
+        raise ApiError("broken-json", str(error)[:200]) from None
 
 
-def _refusal(data: bytes, kind: type[Body]) -> Refusal:
+def _api_error(data: bytes, kind: type[Body]) -> ApiError:
     try:
         parsed = _parse_strictly(data)
-    except Refusal as refusal:
+    except ApiError as refusal:
         return refusal
     if not isinstance(parsed, dict):
-        return Refusal("invalid-body", errors=[("", "must be an object")])
+        return ApiError("invalid-body", errors=[("", "must be an object")])
     errors: list[tuple[str, str]] = []
     fields = _fields(kind)
     for name in parsed:
@@ -136,8 +136,8 @@ def _refusal(data: bytes, kind: type[Body]) -> Refusal:
             pointer = _pointer_step(name) + (_pointer(tail[1]) if tail else "")
             errors.append((pointer, message[: tail.start()] if tail else message))
     if not errors:  # msgspec is stricter than json somewhere: a lone surrogate, for one
-        return Refusal("broken-json", "The body contains a string that is not valid Unicode.")
-    return Refusal("invalid-body", errors=errors[:MAX_ERRORS_SHOWN])
+        return ApiError("broken-json", "The body contains a string that is not valid Unicode.")
+    return ApiError("invalid-body", errors=errors[:MAX_ERRORS_SHOWN])
 
 
 def _pointer(path: str) -> str:

@@ -6,7 +6,7 @@ here, and the result travels in the command as a `DayGrid` of UTC cells with the
 How a day is made:
 - It opens at the first instant whose wall clock shows the opening time or later, and closes likewise. So windows of successive days
   never overlap, and a time that the clock skips becomes the instant of the jump.
-- Its slots are equal pieces of elapsed time from the opening; a remainder at the end is not bookable. A day of 23 or 25 hours has as
+- Its slots are equal chunks of elapsed time from the opening; a remainder at the end is not bookable. A day of 23 or 25 hours has as
   many slots as fit.
 - A space open around the clock opens at one local midnight and closes at the next, so its days join up.
 
@@ -22,7 +22,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from deskraft.api.core.json_encoding import WrittenInstant
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.booking.bookings.model import DayGrid
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules, hours_on
@@ -168,21 +168,21 @@ def _local_date(zone_name: str, cell: int) -> date:
 
 
 def cell_of_instant(instant: datetime) -> int:
-    """The cell that begins at an instant with an offset. Raises `Refusal` when none does, or in another century."""
+    """The cell that begins at an instant with an offset. Raises `ApiError` when none does, or in another century."""
     seconds = instant.timestamp()
     if not _FIRST_SECOND <= seconds < _END_SECOND:
         reason = f"must be within the years {FIRST_YEAR} to {LAST_YEAR}"
-        raise Refusal("invalid-body", errors=[("/starts_at", reason)])
+        raise ApiError("invalid-body", errors=[("/starts_at", reason)])
     cell, rest = divmod(seconds, CELL_SECONDS)
     if rest:
-        raise Refusal("off-grid", errors=[("/starts_at", "is not on a slot boundary")])
+        raise ApiError("off-grid", errors=[("/starts_at", "is not on a slot boundary")])
     return int(cell)
 
 
 def cell_of_local(space: Space, day: date, at: time) -> int:
     """The cell that begins when the space's wall clock shows `day` and `at`.
 
-    Raises `Refusal` when the clock never shows it, shows it twice, or no cell begins then.
+    Raises `ApiError` when the clock never shows it, shows it twice, or no cell begins then.
     """
     return _cell_of_local(space.timezone, day, at)
 
@@ -194,16 +194,16 @@ def _cell_of_local(zone_name: str, day: date, at: time) -> int:
     first, second = naive.replace(tzinfo=zone), naive.replace(tzinfo=zone, fold=1)
     if first.astimezone(UTC).astimezone(zone).replace(tzinfo=None) != naive:
         detail = f"On {day} the clocks of {zone_name} jump over {at:%H:%M}."
-        raise Refusal("nonexistent-time", detail, errors=[("/time", "does not exist on that day")])
+        raise ApiError("nonexistent-time", detail, errors=[("/time", "does not exist on that day")])
     if first.utcoffset() != second.utcoffset():
         detail = (
             f"On {day} the clocks of {zone_name} show {at:%H:%M} twice. "
             "Book with `starts_at` and an offset instead."
         )
-        raise Refusal("ambiguous-time", detail, errors=[("/time", "occurs twice on that day")])
+        raise ApiError("ambiguous-time", detail, errors=[("/time", "occurs twice on that day")])
     cell, rest = divmod(first.timestamp(), CELL_SECONDS)
     if rest:
-        raise Refusal("off-grid", errors=[("/time", "is not on a slot boundary")])
+        raise ApiError("off-grid", errors=[("/time", "is not on a slot boundary")])
     return int(cell)
 
 

@@ -86,17 +86,17 @@ _HEADERS: dict[str, dict[str, Any]] = {
 }
 
 
-def document(calls: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
+def document(routes: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
     """The whole document as plain values."""
     kinds: list[Any] = [ProblemView]
-    for call in calls:
+    for call in routes:
         kinds += [kind for kind in (call.body, call.form, *call.answers.values()) if _is_structure(kind)]
     kinds = list(dict.fromkeys(kinds))
     references, components = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
     reference_of = dict(zip(kinds, references, strict=True))
     paths: dict[str, dict[str, Any]] = {}
-    for call in calls:
-        paths.setdefault(call.path, {})[call.method.lower()] = _operation(call, calls, reference_of)
+    for call in routes:
+        paths.setdefault(call.path, {})[call.method.lower()] = _operation(call, routes, reference_of)
     return {
         "openapi": "3.1.0",
         "info": {
@@ -125,7 +125,7 @@ def document(calls: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
 
 def _example_of(code: str) -> dict[str, Any]:
     kind = problems.KINDS[code]
-    return {"summary": kind.title, "value": msgspec.json.decode(problems.Refusal(code).encode())}
+    return {"summary": kind.title, "value": msgspec.json.decode(problems.ApiError(code).encode())}
 
 
 def _is_structure(kind: Any) -> bool:
@@ -141,13 +141,13 @@ def _words_of(path: str) -> list[str]:
     return re.findall(r"\w+", path.removeprefix("/api/v1").replace("-", "_"))
 
 
-def _operation(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any, Any]) -> dict[str, Any]:
+def _operation(call: Endpoint, routes: Sequence[Endpoint], reference_of: dict[Any, Any]) -> dict[str, Any]:
     operation: dict[str, Any] = {
         "operationId": operation_id(call),
         "summary": call.summary,
         "tags": [_words_of(call.path)[0] if call.path.startswith("/api/v1/") else "node"],
         "parameters": _parameters(call),
-        "responses": _responses(call, calls, reference_of),
+        "responses": _responses(call, routes, reference_of),
     }
     if call.path.startswith(("/history", "/book", "/cancel")):
         operation["tags"] = ["names"]
@@ -227,7 +227,7 @@ def _in_query(parameter: Parameter) -> dict[str, Any]:
     }
 
 
-def _responses(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any, Any]) -> dict[str, Any]:
+def _responses(call: Endpoint, routes: Sequence[Endpoint], reference_of: dict[Any, Any]) -> dict[str, Any]:
     responses: dict[str, Any] = {}
     for status, kind in call.answers.items():
         named = ["ETag"] if call.tagged and status == 200 else []
@@ -242,7 +242,7 @@ def _responses(call: Endpoint, calls: Sequence[Endpoint], reference_of: dict[Any
             answer["content"] = {call.media_type: {"schema": schema}}
             for media_type in call.other_media_types:
                 answer["content"][media_type] = {"schema": {"type": "string"}}
-        if status == 201 and (links := _links(call, kind, calls)):
+        if status == 201 and (links := _links(call, kind, routes)):
             answer["links"] = links
         responses[str(status)] = answer
     if call.tagged:
@@ -299,14 +299,14 @@ def problems_of(call: Endpoint) -> dict[int, list[str]]:
     return by_status
 
 
-def _links(call: Endpoint, kind: Any, calls: Sequence[Endpoint]) -> dict[str, Any]:
+def _links(call: Endpoint, kind: Any, routes: Sequence[Endpoint]) -> dict[str, Any]:
     """Links from a created resource: the endpoints below this one whose path parameters the response supplies.
 
     A parameter is the field of its own name; the last one may be `id`.
     """
     fields = set(kind.__struct_fields__) if _is_structure(kind) else set()
     links: dict[str, Any] = {}
-    for other in calls:
+    for other in routes:
         given: dict[str, str] = {}
         for name in (wanted := _IN_PATH.findall(other.path)):
             if name in fields:

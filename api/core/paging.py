@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 
 from deskraft.api.core.endpoint import Parameter
 from deskraft.api.core.http_context import HttpContext
-from deskraft.api.core.problems import parameter_refusal
+from deskraft.api.core.problems import parameter_error
 
 # Users or records for one page; a filter that finds little gives a short page and a cursor.
 MAX_SCANNED = 5_000
@@ -17,7 +17,7 @@ _MAX_CURSOR_DIGITS = 12
 
 def _parse_after(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) <= _MAX_CURSOR_DIGITS):
-        raise parameter_refusal("after", "must be the number of a record, or 0")
+        raise parameter_error("after", "must be the number of a record, or 0")
     return int(text)
 
 
@@ -30,11 +30,11 @@ AFTER = Parameter(
 
 
 def cursor_position(cursor: str | None) -> int:
-    """The position that a numeric cursor names; 0 without one. Raises `Refusal`."""
+    """The position that a numeric cursor names; 0 without one. Raises `ApiError`."""
     if cursor is None:
         return 0
     if not (cursor.isascii() and cursor.isdigit() and len(cursor) <= _MAX_CURSOR_DIGITS):
-        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
+        raise parameter_error("cursor", "is not a cursor returned by this endpoint")
     return int(cursor)
 
 

@@ -7,7 +7,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS
 from deskraft.wire.bookings import PersonView
@@ -31,11 +31,11 @@ def tidy_name(text: str) -> str:
 
 
 def display_name_of(text: str | None) -> str:
-    """The display name to store; empty for none. Raises `Refusal`."""
+    """The display name to store; empty for none. Raises `ApiError`."""
     name = tidy_name(text or "")
     if len(name) > MAX_DISPLAY_NAME_CHARS:
         reason = f"must have at most {MAX_DISPLAY_NAME_CHARS} characters"
-        raise Refusal("invalid-body", errors=[("/display_name", reason)])
+        raise ApiError("invalid-body", errors=[("/display_name", reason)])
     return name
 
 

@@ -462,10 +462,10 @@ KINDS: dict[str, Kind] = {
 }
 
 
-class Refusal(Exception):  # noqa: N818 - it is an answer, not a failure of the node
+class ApiError(Exception):
     """Raised by a handler to answer with a problem.
 
-    `errors` are pairs of a JSON Pointer into the body and what is wrong there; `members` are further members of the
+    `errors` are pairs of a JSON Pointer into the body and what is wrong there; `extra_fields` are further fields of the
     problem object; `headers` are added to the answer.
     """
 
@@ -475,7 +475,7 @@ class Refusal(Exception):  # noqa: N818 - it is an answer, not a failure of the 
         detail: str = "",
         *,
         errors: Sequence[tuple[str, str]] = (),
-        members: dict[str, Any] | None = None,
+        extra_fields: dict[str, Any] | None = None,
         headers: dict[str, str] | None = None,
     ) -> None:
         assert code in KINDS, code
@@ -483,7 +483,7 @@ class Refusal(Exception):  # noqa: N818 - it is an answer, not a failure of the 
         self.code = code
         self.detail = detail
         self.errors = errors
-        self.members = members
+        self.extra_fields = extra_fields
         self.headers = dict(headers or {})
         if KINDS[code].retry:
             self.headers.setdefault("Retry-After", str(RETRY_AFTER_SECONDS))
@@ -506,11 +506,11 @@ class Refusal(Exception):  # noqa: N818 - it is an answer, not a failure of the 
         }
         if self.errors:
             problem["errors"] = [{"pointer": pointer, "detail": detail} for pointer, detail in self.errors]
-        if self.members:
-            problem.update(self.members)
+        if self.extra_fields:
+            problem.update(self.extra_fields)
         return encode(problem)
 
 
-def parameter_refusal(name: str, detail: str) -> Refusal:
+def parameter_error(name: str, detail: str) -> ApiError:
     """A query parameter or a header that is not what the call takes; `parameter` names it."""
-    return Refusal("invalid-parameter", f"{name}: {detail}", members={"parameter": name})
+    return ApiError("invalid-parameter", f"{name}: {detail}", extra_fields={"parameter": name})

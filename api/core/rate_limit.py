@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict
 
 from deskraft.api.core.client_address import address_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.web import RateLimit
 
 MAX_ADDRESSES = 50_000  # the one that was silent for longest is forgotten
@@ -18,7 +18,7 @@ class RateLimiter:
         self._buckets: OrderedDict[str, tuple[float, float]] = OrderedDict()  # tokens left, and when
 
     def admit(self, limit: RateLimit, address: str | None, now: float) -> None:
-        """Take a token. Raises `Refusal("overloaded")` when there is none; the next one comes within a second."""
+        """Take a token. Raises `ApiError("overloaded")` when there is none; the next one comes within a second."""
         client = address_of(address)
         tokens, at = self._buckets.pop(client, (limit.burst, now))
         tokens = min(limit.burst, tokens + (now - at) * limit.per_second)
@@ -26,6 +26,6 @@ class RateLimiter:
         if len(self._buckets) > MAX_ADDRESSES:
             self._buckets.popitem(last=False)
         if tokens < 1:
-            raise Refusal(
+            raise ApiError(
                 "overloaded", f"The limit is {limit.per_second} requests a second from one address."
             )

@@ -46,14 +46,14 @@ class ContentResponse(web.Response):
     content: Content
 
 
-def json_answer(
+def json_response(
     view: Any, index: int, *, status: int = 200, extra: Iterable[tuple[str, str]] = ()
 ) -> web.Response:
     """A structure as JSON."""
-    return raw_json_answer(encode(view), index, status=status, extra=extra)
+    return raw_json_response(encode(view), index, status=status, extra=extra)
 
 
-def raw_json_answer(
+def raw_json_response(
     body: bytes | Content, index: int, *, status: int = 200, extra: Iterable[tuple[str, str]] = ()
 ) -> web.Response:
     """JSON that is bytes already."""
@@ -67,7 +67,7 @@ def raw_json_answer(
     return response
 
 
-def problem_answer(refusal: problems.Refusal, index: int) -> web.Response:
+def problem_response(refusal: problems.ApiError, index: int) -> web.Response:
     """A refusal as problem+json."""
     headers = CIMultiDict(_PROBLEM_HEADERS)
     headers[INDEX_HEADER] = str(index)
@@ -75,14 +75,14 @@ def problem_answer(refusal: problems.Refusal, index: int) -> web.Response:
     return web.Response(body=refusal.encode(), status=refusal.status, headers=headers)
 
 
-def empty_answer(index: int, *, status: int = 204, extra: Iterable[tuple[str, str]] = ()) -> web.Response:
+def empty_response(index: int, *, status: int = 204, extra: Iterable[tuple[str, str]] = ()) -> web.Response:
     """No content."""
     headers = CIMultiDict({INDEX_HEADER: str(index), "Server": _SERVER, "Cache-Control": "no-store"})
     headers.extend(extra)
     return web.Response(status=status, headers=headers)
 
 
-def content_answer(
+def content_response(
     body: bytes, media_type: str, index: int, *, extra: Iterable[tuple[str, str]] = ()
 ) -> web.Response:
     """A page, a script or plain text."""

@@ -18,7 +18,7 @@ class _Decorator(Protocol):
 class Routes(list[Endpoint]):
     """The endpoints of a module, in the order of declaration.
 
-    `@CALLS.post(path, summary, answers, ...)` takes the fields of `Route` and returns the handler unchanged.
+    `@ROUTES.post(path, summary, answers, ...)` takes the fields of `Route` and returns the handler unchanged.
     """
 
     def __init__(self) -> None:

@@ -75,8 +75,8 @@ def group_names(state: State, group_ids: Iterable[str]) -> list[GroupNameView]:
 
 def staff_of(state: State, user_id: str) -> tuple[str, ...]:
     """The spaces whose front desk a user tends."""
-    standing = state.accounts.standings.get(user_id)
-    return () if standing is None else standing.staff_of
+    account_status = state.accounts.statuses.get(user_id)
+    return () if account_status is None else account_status.staff_of
 
 
 def is_retired(state: State, space_id: str) -> bool:

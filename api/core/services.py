@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 
 from deskraft.api.core.access_log import AccessLog
 from deskraft.api.core.concurrency_limits import ConcurrencyLimits
-from deskraft.api.core.content import KeptAnswers
+from deskraft.api.core.content import ResponseCache
 from deskraft.api.core.cors import Origins
 from deskraft.api.core.deadlines import Deadlines
 from deskraft.api.core.metrics import RequestMetrics
@@ -56,7 +56,7 @@ class CoreServices:
     node_id: str
     secret: Keyring
     fingerprint_keys: DerivedKeys
-    kept_answers: KeptAnswers
+    response_cache: ResponseCache
     booking_texts: BookingTexts
     metrics: RequestMetrics
     access_log: AccessLog

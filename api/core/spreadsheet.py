@@ -19,7 +19,7 @@ from aiohttp import web
 from deskraft.api.core.endpoint import choice
 from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.responses import content_answer
+from deskraft.api.core.responses import content_response
 from deskraft.api.core.xlsx import workbook_of
 
 CSV_TYPE = "text/csv"
@@ -54,7 +54,7 @@ def wants_table(context: HttpContext) -> bool:
     return context.query.get("format") in ("csv", "xlsx")
 
 
-async def table_answer(
+async def table_response(
     context: HttpContext, name: str, columns: Sequence[str], rows: Iterable[Iterable[Any]]
 ) -> web.Response:
     """The rows below a header, as a file to save, by the parameters `format` and `delimiter`. Pauses as `paced` does."""
@@ -69,6 +69,6 @@ async def table_answer(
             writer.writerow([with_guards(value) if isinstance(value, str) else value for value in row])
         body, media_type, name = out.getvalue().encode(), f"{CSV_TYPE}; charset=utf-8", f"{name}.csv"
     disposition = (("Content-Disposition", f'attachment; filename="{name}"'),)
-    answer = content_answer(body, media_type, context.index, extra=disposition)
+    answer = content_response(body, media_type, context.index, extra=disposition)
     answer.headers["Cache-Control"] = "no-store"
     return answer

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from deskraft.api.core.endpoint import Parameter, choice
 from deskraft.api.core.people import search_key, searched_text
-from deskraft.api.core.problems import parameter_refusal
+from deskraft.api.core.problems import parameter_error
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.state import State
@@ -18,7 +18,7 @@ def _parse_search(text: str) -> str:
 
 def _bounded(name: str, text: str) -> str:
     if not 0 < len(text) <= MAX_SEARCH_CHARACTERS:
-        raise parameter_refusal(name, f"must have 1 to {MAX_SEARCH_CHARACTERS} characters")
+        raise parameter_error(name, f"must have 1 to {MAX_SEARCH_CHARACTERS} characters")
     return text
 
 
@@ -53,5 +53,5 @@ def is_wanted(user: User, state: State, search: str | None, role: str | None, bl
         return False
     if blocked is None:
         return True
-    standing = state.accounts.standings.get(user.id)
-    return (standing is not None and standing.blocked_at_ms > 0) == (blocked == "yes")
+    account_status = state.accounts.statuses.get(user.id)
+    return (account_status is not None and account_status.blocked_at_ms > 0) == (blocked == "yes")

@@ -61,7 +61,7 @@ class WriteSlices:
             asyncio.get_running_loop().call_soon(self._next_iteration)
 
     def _next_iteration(self) -> None:
-        """Wake about as many waiters of each account as fit in a slice, judging by the last one."""
+        """Wake about as many waiters of each account as fit in a slice, checking by the last one."""
         started, self._started = self._started, {}
         self._ends_at.clear()
         self._is_scheduled = False

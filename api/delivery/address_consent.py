@@ -18,8 +18,8 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import content_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import content_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.address_consent.rules import names_unconfirmed
@@ -64,10 +64,10 @@ _HEADERS = (
 )
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/not-me/{link}",
     "Show the page for opting out of confirmation codes",
     {200: str},
@@ -75,14 +75,14 @@ CALLS = Routes()
     problems=("not-found",),
     media_type="text/html",
 )
-async def ask(context: RequestContext, _: None) -> web.Response:
+async def confirmation_page(context: RequestContext, _: None) -> web.Response:
     """Changes nothing, because mail scanners follow links."""
     read_link(context)
     words = _words(context)
     return plain_page(context, words.title, words.question, words.button)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/not-me/{link}",
     "Opt an address out of confirmation codes",
     {200: str},
@@ -100,16 +100,16 @@ async def decline(context: RequestContext, _: None) -> web.Response:
             DeclineAddress(user_id, mailbox), scope="not-me", key=None, body=EmptyBody(), session_id=""
         )
         if not outcome.ok:
-            raise Refusal(outcome.code)
+            raise ApiError(outcome.code)
     words = _words(context)
     return plain_page(context, words.title, words.done)
 
 
 def read_link(context: RequestContext) -> tuple[str, str]:
-    """Whom the signed link in the path names, and its mailbox. Raises `Refusal`."""
+    """Whom the signed link in the path names, and its mailbox. Raises `ApiError`."""
     found = context.services.refusal_links.read(context.request.match_info["link"])
     if found is None:
-        raise Refusal("not-found", "This link is incomplete. Copy all of it from the email.")
+        raise ApiError("not-found", "This link is incomplete. Copy all of it from the email.")
     return found
 
 
@@ -133,6 +133,6 @@ def plain_page(context: RequestContext, title: str, text: str, button: str = "")
         f"<body><main><h1>{title}</h1><p>{html.escape(text)}</p>{more}</main></body></html>\n"
     )
     index = context.index or context.services.replica.applied_index
-    answer = content_answer(body.encode(), "text/html; charset=utf-8", index, extra=_HEADERS)
+    answer = content_response(body.encode(), "text/html; charset=utf-8", index, extra=_HEADERS)
     answer.headers["Cache-Control"] = "no-store"
     return answer

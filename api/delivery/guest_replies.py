@@ -8,7 +8,7 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.address_consent import language_of, plain_page, read_link
 from deskraft.statemachine.booking.rooms.model import DeclineAsGuest
@@ -39,10 +39,10 @@ _WORDS: dict[Literal["ru", "en"], _Words] = {
     ),
 }
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/decline/{link}",
     "Show the page on which a guest declines a meeting",
     {200: str},
@@ -50,14 +50,14 @@ CALLS = Routes()
     problems=("not-found",),
     media_type="text/html",
 )
-async def ask_guest(context: RequestContext, _: None) -> web.Response:
+async def guest_reply_page(context: RequestContext, _: None) -> web.Response:
     """Changes nothing, because mail scanners follow links."""
     _command(context)
     words = _WORDS[language_of(context)]
     return plain_page(context, words.title, words.question, words.button)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/decline/{link}",
     "Decline a meeting as a guest",
     {200: str},
@@ -83,5 +83,5 @@ def _command(context: RequestContext) -> DeclineAsGuest:
     """Links in other mails are signed alike, but name no booking and number."""
     booking_id, _, number = read_link(context)[0].rpartition("-")
     if not number.isdigit():
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     return DeclineAsGuest(booking_id, int(number))

@@ -11,8 +11,8 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.delivery.address_confirmation import is_address
@@ -30,10 +30,10 @@ class MailTestBody(Body, frozen=True, omit_defaults=True):
     language: Language = "en"
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/test-mail",
     "Send a test email now",
     {200: MailTestView},
@@ -47,11 +47,11 @@ async def send(context: RequestContext, body: MailTestBody) -> web.Response:
     """Uses the `smtp` settings of this node, even while mail is paused, and returns the server's answer. It may take 20 seconds."""
     await require_admin(context)
     if not is_address(body.address):
-        raise Refusal("invalid-body", errors=[("/address", "is not an email address")])
+        raise ApiError("invalid-body", errors=[("/address", "is not an email address")])
     outbox = context.services.outbox
     transport = outbox.transport("mail") if outbox else None
     if not isinstance(transport, MailTransport):
-        raise Refusal("no-mail")
+        raise ApiError("no-mail")
     now_ms, loop = context.services.replica.now_ms(), asyncio.get_running_loop()
     began = loop.time()
     try:
@@ -59,4 +59,4 @@ async def send(context: RequestContext, body: MailTestBody) -> web.Response:
             accepted, answer = await transport.send_test(body.address, body.language, uuid7(now_ms), now_ms)
     except TimeoutError:
         accepted, answer = False, f"the mail server has not finished within {TEST_MAIL_SECONDS:g} s"
-    return json_answer(MailTestView(accepted, answer, int(1000 * (loop.time() - began))), context.index)
+    return json_response(MailTestView(accepted, answer, int(1000 * (loop.time() - began))), context.index)

@@ -13,7 +13,7 @@ import logging
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.password_hashing import PasswordHasher, Source
 from deskraft.api.auth.password_strength import refuse_weak
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.cluster_file import Bootstrap
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
@@ -30,39 +30,39 @@ _FINGERPRINT = b"birth of cluster"  # one for all nodes, whose ids and salts dif
 log = logging.getLogger("deskraft.birth")
 
 
-def birth_command(
+def bootstrap_command(
     admin_id: str, login: str, login_key: str, password_hash: str, spaces: tuple[NewSpace, ...]
 ) -> BirthCluster:
     """The command, from what has been made outside the state."""
     return BirthCluster(admin_id, login, login_key, password_hash, spaces)
 
 
-def password_mistake(bootstrap: Bootstrap, password: str) -> str:
+def password_error(bootstrap: Bootstrap, password: str) -> str:
     """Why the administrator's login and password cannot be, as one line; empty when they can."""
     try:
         canonical_login(bootstrap.admin_login)
         refuse_weak(password, bootstrap.admin_login, [space.name for space in bootstrap.spaces])
-    except Refusal as refusal:
+    except ApiError as refusal:
         return f"{bootstrap.admin_password_env}, {bootstrap.admin_login}: {refusal.detail}"
     return ""
 
 
-async def give_birth(
+async def bootstrap_cluster(
     replica: Replica, bootstrap: Bootstrap, passwords: PasswordHasher, password: str
 ) -> None:
-    """Return once the cluster is born, by this node or another. `password_mistake` has found none."""
+    """Return once the cluster is born, by this node or another. `password_error` has found none."""
     login, login_key = canonical_login(bootstrap.admin_login)
     command: BirthCluster | None = None
-    while not replica.state.born:
+    while not replica.state.bootstrapped:
         try:
             await replica.read_index(ATTEMPT_SECONDS)
-            if replica.state.born:
+            if replica.state.bootstrapped:
                 return
             if command is None:
                 password_hash = await passwords.hash(
                     password, HASH_SECONDS, Source(known=True, client="birth")
                 )
-                command = birth_command(
+                command = bootstrap_command(
                     uuid7(replica.now_ms()), login, login_key, password_hash, bootstrap.spaces
                 )
                 continue  # another node may have been faster meanwhile
@@ -81,5 +81,5 @@ async def give_birth(
             log.info("event=birth outcome=%s index=%d", outcome.code, outcome.index)
         except (UnavailableError, OutcomeUnknownError, OverloadedError):
             pass  # no leader yet, or it has just changed: the loop asks again until it is known
-        if not replica.state.born:
+        if not replica.state.bootstrapped:
             await asyncio.sleep(PAUSE_SECONDS)

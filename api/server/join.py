@@ -26,7 +26,7 @@ from deskraft.api.auth.tokens import MemberTokens
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.config.cluster_file import Config, NodeAddress, joining_config
 from deskraft.node.config.keyring import Keyring, SecretError
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft.membership import Configuration, ConfigurationAt, MemberEntry, Verdict, why_stopped
 from deskraft.node.transport.certificates import trusting
 from deskraft.wire.cluster import ClusterStatus
@@ -35,7 +35,7 @@ EXIT_FAILED = 1
 EXIT_USAGE = 2
 JOIN_SECONDS = 60.0  # how long to retry without a response; the supervisor then restarts the node
 UNLISTED_SECONDS = 5.0  # a node that answers may not have applied our addition yet
-ASK_SECONDS = 2.5
+REQUEST_SECONDS = 2.5
 PAUSE_SECONDS = 0.5
 PROGRESS_SECONDS = 5.0
 MAX_ANSWER_BYTES = 1 << 20
@@ -94,25 +94,25 @@ async def config_of(join: Join) -> Config:
         return joining_config(
             cluster, membership, own, join.data_dir, join.secret_file, join.file, wants_vote=join.wants_vote
         )
-    except Mistake as mistake:
-        raise JoinError(EXIT_FAILED, f"the stored membership cannot be used: {mistake.text}") from None
+    except ConfigValueError as error:
+        raise JoinError(EXIT_FAILED, f"the stored membership cannot be used: {error.text}") from None
 
 
 async def exists(config: Config, node_id: str) -> bool:
     """Whether another node of cluster.yml says that the cluster has been founded. Asked once, without patience."""
     others = [address.api for other, address in config.nodes.items() if other != node_id]
-    return any(said.founding for said in (await running(config, others)).values())
+    return any(status.founding for status in (await running(config, others)).values())
 
 
 async def running(config: Config, addresses: Iterable[str]) -> dict[str, ClusterStatus]:
     """The status of this cluster's members that answer at these addresses (`host:port` of the API). No retries. Raises JoinError."""
     urls = {f"{scheme}://{api}": api for api in addresses for scheme in _schemes(config)}
-    async with _asking(config.secret_file, config) as session:
-        answers = await asyncio.gather(*(_ask(session, url) for url in urls))
-    said = zip(urls.values(), answers, strict=True)
+    async with _peer_session(config.secret_file, config) as session:
+        answers = await asyncio.gather(*(_request(session, url) for url in urls))
+    status = zip(urls.values(), answers, strict=True)
     return {
         api: answer
-        for api, answer in said
+        for api, answer in status
         if isinstance(answer, ClusterStatus) and answer.cluster == config.cluster
     }
 
@@ -142,9 +142,9 @@ async def _fetch_membership(join: Join) -> tuple[str, ConfigurationAt]:
     log.info("event=joining node=%s via=%s program=%s", join.node_id, ",".join(join.servers), PROGRAM.name)
     began = progress_at = time.monotonic()
     unlisted_since: float | None = None
-    async with _asking(join.secret_file, join.file) as session:
+    async with _peer_session(join.secret_file, join.file) as session:
         while True:
-            answers = await asyncio.gather(*(_ask(session, url) for url in join.servers))
+            answers = await asyncio.gather(*(_request(session, url) for url in join.servers))
             newest, reasons = _newest(dict(zip(join.servers, answers, strict=True)))
             now = time.monotonic()
             if newest is not None:
@@ -166,18 +166,18 @@ async def _fetch_membership(join: Join) -> tuple[str, ConfigurationAt]:
 
 def _newest(answers: dict[str, ClusterStatus | str]) -> tuple[ClusterStatus | None, str]:
     """The newest record of a founded cluster, and why the others gave none. Raises JoinError for two clusters."""
-    founded: list[ClusterStatus] = []
+    bootstrapped: list[ClusterStatus] = []
     reasons: list[str] = []
-    for url, said in answers.items():
-        if isinstance(said, str):
-            reasons.append(f"{url}: {said}")
-        elif not said.founding:
+    for url, status in answers.items():
+        if isinstance(status, str):
+            reasons.append(f"{url}: {status}")
+        elif not status.founding:
             reasons.append(f"{url}: the cluster has not been bootstrapped yet")
         else:
-            founded.append(said)
-    if len({(said.cluster, said.founding) for said in founded}) > 1:
+            bootstrapped.append(status)
+    if len({(node_status.cluster, node_status.founding) for node_status in bootstrapped}) > 1:
         raise JoinError(EXIT_USAGE, "the nodes of --join belong to different clusters")
-    newest = max(founded, key=lambda said: said.configuration_index, default=None)
+    newest = max(bootstrapped, key=lambda expected: expected.configuration_index, default=None)
     return newest, "; ".join(reasons)
 
 
@@ -214,7 +214,7 @@ def _membership_of(record: ClusterStatus) -> ConfigurationAt:
     return ConfigurationAt(record.configuration_index, configuration)
 
 
-def _asking(secret_file: Path, file: Config | None) -> aiohttp.ClientSession:
+def _peer_session(secret_file: Path, file: Config | None) -> aiohttp.ClientSession:
     """A session that presents the cluster secret, to get the full status. It also trusts the members' own CAs. Raises JoinError."""
     own = None if file is None or file.peer_tls is None else file.peer_tls.ca_file
     try:
@@ -227,10 +227,10 @@ def _asking(secret_file: Path, file: Config | None) -> aiohttp.ClientSession:
     return aiohttp.ClientSession(connector=connector, headers={"Authorization": f"Bearer {token}"})
 
 
-async def _ask(session: aiohttp.ClientSession, url: str) -> ClusterStatus | str:
+async def _request(session: aiohttp.ClientSession, url: str) -> ClusterStatus | str:
     """That node's cluster status, or the reason why it is unavailable."""
     try:
-        timeout = aiohttp.ClientTimeout(total=ASK_SECONDS)
+        timeout = aiohttp.ClientTimeout(total=REQUEST_SECONDS)
         async with session.get(f"{url}/api/v1/cluster", timeout=timeout, allow_redirects=False) as answer:
             if answer.status != 200:
                 return f"status {answer.status}"

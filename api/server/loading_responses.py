@@ -13,8 +13,8 @@ from aiohttp import web
 
 from deskraft.api.core.aiohttp_server import ApiRunner, TlsSite
 from deskraft.api.core.dispatcher import ALLOWED_HEADERS
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer, problem_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response, problem_response
 from deskraft.node.replica import Replica
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificate
@@ -34,19 +34,19 @@ class _NothingApplied:
 
 
 @asynccontextmanager
-async def answering(
+async def serve_while_loading(
     host: str, port: int, progress: Progress, certificate: Certificate | None = None
 ) -> AsyncIterator[None]:
     """Listen within the block, with TLS as well where there is a certificate."""
 
-    async def answer(request: web.Request) -> web.Response:
+    async def respond(request: web.Request) -> web.Response:
         if request.method == "OPTIONS":
-            response = empty_answer(0, extra=_PREFLIGHT)
+            response = empty_response(0, extra=_PREFLIGHT)
         elif request.path == "/livez" and request.method == "GET":
-            response = json_answer(LiveView("alive"), 0)
+            response = json_response(LiveView("alive"), 0)
         else:
             reason = f"this node is reading its data: {progress.percent} %"
-            response = problem_answer(Refusal("unavailable", reason), 0)
+            response = problem_response(ApiError("unavailable", reason), 0)
         if "Origin" in request.headers:
             # Pages of other members read it and fail over; it is the same for everybody.
             response.headers["Access-Control-Allow-Origin"] = request.headers["Origin"]
@@ -55,7 +55,7 @@ async def answering(
         return response
 
     app = web.Application()
-    app.router.add_route("*", "/{tail:.*}", answer)
+    app.router.add_route("*", "/{tail:.*}", respond)
     runner = ApiRunner(
         app,
         cast("Replica", _NothingApplied()),

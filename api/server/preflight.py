@@ -13,7 +13,7 @@ from deskraft.node.storage.data_directory import is_new, owner_of
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 
 
-def start_obstacle(config: Config, node_id: str, data_dir: Path) -> str:
+def check_start(config: Config, node_id: str, data_dir: Path) -> str:
     """Why the node could not start on this machine, as one line; empty if nothing is known."""
     existing = next(each for each in (data_dir, *data_dir.parents) if os.path.lexists(each))
     if not existing.is_dir() or not os.access(existing, os.R_OK | os.W_OK | os.X_OK):

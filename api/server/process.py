@@ -25,16 +25,16 @@ from typing import TYPE_CHECKING
 from aiohttp import web
 
 from deskraft.api.accounts.sso.upkeep import keep_up
-from deskraft.api.app import SERVICES, build_app, calls_of, metrics_app
+from deskraft.api.app import SERVICES, build_app, metrics_app, routes_of
 from deskraft.api.auth.services import Services
 from deskraft.api.cluster.reload import reload_on_signal
 from deskraft.api.core.access_log import AccessLogger
 from deskraft.api.core.aiohttp_server import MAX_BEGINNING, MAX_CONNECTIONS, ApiRunner, TlsSite
 from deskraft.api.core.client_address import may_hold_any_connections
 from deskraft.api.delivery.events.hub import MAX_STREAMS, EventHub
-from deskraft.api.server.bootstrap import give_birth, password_mistake
+from deskraft.api.server.bootstrap import bootstrap_cluster, password_error
 from deskraft.api.server.join import Join, JoinError, config_of
-from deskraft.api.server.loading_responses import answering
+from deskraft.api.server.loading_responses import serve_while_loading
 from deskraft.api.server.watchdog import Watchdog
 from deskraft.api.spaces.time_zones import keep_zones_noted
 from deskraft.node.asyncio_driver import PROGRAM
@@ -44,7 +44,7 @@ from deskraft.node.config.delivery import with_passwords
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.config.oidc import with_secrets
 from deskraft.node.config.web import WebConfig
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.delivery.runner import OutboxRunner
 from deskraft.node.delivery.transports import SinkTransport
 from deskraft.node.delivery.transports.factory import transports_of
@@ -119,8 +119,12 @@ async def serve(
     if config.bootstrap is not None:
         # Taken out, so that no later code and no program that is started from here sees it.
         password = os.environ.pop(config.bootstrap.admin_password_env, "")
-        if password and not _has_data(data_dir) and (mistake := password_mistake(config.bootstrap, password)):
-            return _refuse(EXIT_USAGE, mistake)
+        if (
+            password
+            and not _has_data(data_dir)
+            and (validation_error := password_error(config.bootstrap, password))
+        ):
+            return _refuse(EXIT_USAGE, validation_error)
     try:
         transports = transports_of(
             config.cluster, with_passwords(config.outbox), secret, config.web.public_url
@@ -130,8 +134,8 @@ async def serve(
         tracing = _tracing(config, node_id)
         if config.bootstrap is not None and not _has_data(data_dir):
             with_secrets(config.bootstrap.oidc, secret)
-    except Mistake as mistake:
-        return _refuse(EXIT_USAGE, f"cluster.yml: {mistake.key}: {mistake.text}")
+    except ConfigValueError as validation_error:
+        return _refuse(EXIT_USAGE, f"cluster.yml: {validation_error.key}: {validation_error.text}")
     if only_check:
         return EXIT_STOPPED
     log.info(
@@ -174,7 +178,7 @@ async def _open_and_serve(
             signal_number, log.info, "event=signal name=%s note=ignored", signal_number.name
         )
     # Cached for `build_app`. Building the page blocks the loop, for seconds on a busy machine: peers and the watchdog must not see that.
-    calls_of(config.cluster, bundled=config.web.bundled)
+    routes_of(config.cluster, bundled=config.web.bundled)
     if watchdog is not None:
         watchdog.start(loop)
     try:
@@ -234,7 +238,7 @@ async def _opened(
         )
     )
     stop_requested = asyncio.create_task(stop.wait())
-    async with answering(*address.listens_api, progress, certificates.api):
+    async with serve_while_loading(*address.listens_api, progress, certificates.api):
         await asyncio.wait({opening, stop_requested}, return_when=asyncio.FIRST_COMPLETED)
     stop_requested.cancel()
     if not opening.done():
@@ -280,7 +284,7 @@ async def _serve_member(
         trusted=lambda address: may_hold_any_connections(services.config.web, address),
     )
     address = config.nodes[node_id]
-    birth: asyncio.Task[None] | None = None
+    bootstrap_task: asyncio.Task[None] | None = None
     warning = asyncio.create_task(_warn_of_certificates(services))
     security = asyncio.create_task(services.failures.run())
     security.add_done_callback(raise_from_task)
@@ -295,8 +299,8 @@ async def _serve_member(
         reload_on_signal(services)
         scheme = "http" if certificates.api is None else "https"
         log.info("event=started node=%s api=%s://%s raft=%s", node_id, scheme, address.api, address.raft)
-        birth = asyncio.create_task(_give_birth(config, member, app, password))
-        failure = await _wait_for_the_end(member, birth, stop)
+        bootstrap_task = asyncio.create_task(_bootstrap_cluster(config, member, app, password))
+        failure = await _wait_for_the_end(member, bootstrap_task, stop)
         if failure is not None:
             # Removal from the cluster is a requested stop, not a failure.
             return _refuse(EXIT_STOPPED if member.removed else EXIT_FAILED, failure)
@@ -315,9 +319,9 @@ async def _serve_member(
         warning.cancel()
         sso_upkeep.cancel()
         zone_upkeep.cancel()
-        if birth is not None:
-            birth.cancel()
-            await asyncio.gather(birth, return_exceptions=True)
+        if bootstrap_task is not None:
+            bootstrap_task.cancel()
+            await asyncio.gather(bootstrap_task, return_exceptions=True)
         await beside.cleanup()
         await runner.cleanup()  # finishes what is in flight, for FINISH_SECONDS at most
 
@@ -326,8 +330,8 @@ def _begin_sso_upkeep(services: Services) -> asyncio.Task[None]:
     bootstrap = services.config.bootstrap
     try:
         services.provider_seeds = with_secrets(bootstrap.oidc if bootstrap else (), services.secret)
-    except Mistake as mistake:  # only a first start needs the variables
-        log.info("event=providers-not-seeded note=%s is not set", mistake.key)
+    except ConfigValueError as error:  # only a first start needs the variables
+        log.info("event=providers-not-seeded note=%s is not set", error.key)
     task = asyncio.create_task(keep_up(services))
     task.add_done_callback(raise_from_task)
     return task
@@ -360,10 +364,12 @@ async def _serve_metrics(runner: web.AppRunner, address: tuple[str, int]) -> Non
     await web.TCPSite(runner, address[0].strip("[]"), address[1]).start()
 
 
-async def _wait_for_the_end(member: Member, birth: asyncio.Task[None], stop: asyncio.Event) -> str | None:
+async def _wait_for_the_end(
+    member: Member, bootstrap_task: asyncio.Task[None], stop: asyncio.Event
+) -> str | None:
     """None after a requested stop, else the failure message."""
     stop_requested = asyncio.create_task(stop.wait())
-    waiting: set[asyncio.Future[object]] = {stop_requested, birth, member.failed}  # type: ignore[arg-type]  # a set of any results
+    waiting: set[asyncio.Future[object]] = {stop_requested, bootstrap_task, member.failed}  # type: ignore[arg-type]  # a set of any results
     try:
         while True:
             await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
@@ -371,19 +377,19 @@ async def _wait_for_the_end(member: Member, birth: asyncio.Task[None], stop: asy
                 return member.failed.result()
             if stop_requested.done():
                 return None
-            error = birth.exception()
+            error = bootstrap_task.exception()
             if error is not None:
                 return f"the cluster cannot be bootstrapped: {error}"
-            waiting.discard(birth)
+            waiting.discard(bootstrap_task)
     finally:
         stop_requested.cancel()
 
 
-async def _give_birth(config: Config, member: Member, app: web.Application, password: str) -> None:
+async def _bootstrap_cluster(config: Config, member: Member, app: web.Application, password: str) -> None:
     if config.bootstrap is None:
         return  # a member that joined: what it joined is born
     if password:  # without one this node has data already, or the others were born without it
-        await give_birth(member, config.bootstrap, app[SERVICES].passwords, password)
+        await bootstrap_cluster(member, config.bootstrap, app[SERVICES].passwords, password)
         member.leader_tasks_due.set()  # `/readyz` waits for them
 
 
@@ -418,13 +424,13 @@ def _refuse(code: int, message: str) -> int:
 
 
 def _tracing(config: Config, node_id: str) -> Tracing | None:
-    """Tracing as configured in cluster.yml. Raises `Mistake`."""
+    """Tracing as configured in cluster.yml. Raises `ConfigValueError`."""
     if config.web.tracing is None:
         return None
     try:
         from deskraft.node.runtime.tracing import Tracing
     except ImportError:
-        raise Mistake(
+        raise ConfigValueError(
             "tracing", "needs OpenTelemetry; install it with: pip install 'deskraft[otel]'"
         ) from None
     return Tracing(config.web.tracing, config.cluster, node_id, PROGRAM.name)

@@ -125,7 +125,7 @@ class Watchdog:
                 if state is not None and (now := progress(state)) != reached:
                     reached, stuck = now, 0
             if ending * POLL_SECONDS >= STOP_SECONDS:
-                why = _why_not_ended(loop_thread, stands_still=silent > _POLLS_PER_BEAT)
+                why = _exit_blocker(loop_thread, stands_still=silent > _POLLS_PER_BEAT)
                 self._end(f"it has not stopped within {STOP_SECONDS:g} s: {why}")
                 return
             if not ending and (
@@ -136,7 +136,7 @@ class Watchdog:
                 return
 
 
-def _why_not_ended(loop_thread: int, *, stands_still: bool) -> str:
+def _exit_blocker(loop_thread: int, *, stands_still: bool) -> str:
     frames = sys._current_frames()
     if stands_still:
         return f"its event loop is blocked {_activity(frames.get(loop_thread))}"

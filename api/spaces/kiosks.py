@@ -20,8 +20,8 @@ from deskraft.api.auth.rights import acts_as_staff
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.core.uuid7 import uuid7
@@ -52,10 +52,10 @@ class KioskBody(Body, frozen=True, omit_defaults=True):
     ] = False
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/kiosks",
     "The kiosks of a space, for staff",
     {200: KiosksView},
@@ -66,15 +66,15 @@ async def list_kiosks(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     user, space_id = context.user_of(state, identity), context.request.match_info["space_id"]
     if space_id not in state.spaces.by_id:
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     if not acts_as_staff(state, user, space_id):
-        raise Refusal("forbidden", "Only the staff of the space may see this.")
+        raise ApiError("forbidden", "Only the staff of the space may see this.")
     kiosks = list(state.spaces.kiosks.get(space_id, {}).values())
     items = [_view(context, each) async for each in paced(kiosks, 2)]  # a QR code takes milliseconds
-    return json_answer(KiosksView(items), context.index)
+    return json_response(KiosksView(items), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/spaces/{space_id}/kiosks",
     "Set up a kiosk",
     {201: KioskView},
@@ -93,10 +93,10 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
     assert isinstance(outcome.result, Kiosk)
     view = _view(context, outcome.result)
     location = (("Location", f"/api/v1/kiosks/{view.key}"),) if view.key else ()
-    return json_answer(view, outcome.index, status=201, extra=location)
+    return json_response(view, outcome.index, status=201, extra=location)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/spaces/{space_id}/kiosks/{kiosk_id}",
     "Remove a kiosk",
     {204: None},
@@ -105,10 +105,10 @@ async def add(context: RequestContext, body: KioskBody) -> web.Response:
 async def remove(context: RequestContext, _: None) -> web.Response:
     kiosk_id = context.request.match_info["kiosk_id"][: MAX_ID_CHARS + 1]
     outcome = await submit(context, RemoveKiosk(_space_in_path(context), kiosk_id), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/kiosks/{key}",
     "What a kiosk shows",
     {200: KioskNowView},
@@ -120,11 +120,11 @@ async def show(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     kiosk = state.spaces.kiosks_by_hash.get(hash_of(key)) if _KEY.fullmatch(key) else None
     if kiosk is None or is_retired(state, kiosk.space_id):
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     space, now_ms = state.spaces.by_id[kiosk.space_id], context.services.replica.now_ms()
     now = now_view(state, space, now_ms, kiosk.seat_id, initials=kiosk.initials)
     code = code_of_place(context, space.id, kiosk.seat_id)
-    return json_answer(KioskNowView(kiosk.name, kiosk.seat_id or None, now, code), context.index)
+    return json_response(KioskNowView(kiosk.name, kiosk.seat_id or None, now, code), context.index)
 
 
 def _space_in_path(context: RequestContext) -> str:

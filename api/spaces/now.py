@@ -15,8 +15,8 @@ from aiohttp import web
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.assignments import presences
 from deskraft.api.core.local_time import instant_of_cell, local_date, window_of, zone_of
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired, seats_shown
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -31,10 +31,10 @@ DAYS_AHEAD = 14  # in which the next opening is looked for
 _WORD = re.compile(r"[^\W_]+")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/now",
     "Which seats are free at this moment",
     {200: NowView},
@@ -49,9 +49,9 @@ async def get_now(context: RequestContext, _: None) -> web.Response:
     reader_id = context.user_of(state, identity).id if identity else ""
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     if space is None or is_retired(state, space.id):
-        raise Refusal("not-found", "There is no such space.")
+        raise ApiError("not-found", "There is no such space.")
     view = now_view(state, space, context.services.replica.now_ms(), reader_id=reader_id)
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
 def now_view(

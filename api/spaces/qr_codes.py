@@ -16,8 +16,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import MAX_NAME_CHARACTERS
 from deskraft.api.core.endpoint import Parameter
 from deskraft.api.core.hidden_zones import is_hidden
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.wire.door import QrCodeView
@@ -27,7 +27,7 @@ MAX_REMEMBERED_CODES = 1_024  # beyond it: QR codes are regenerated
 MASK = 3
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 @lru_cache(maxsize=MAX_REMEMBERED_CODES)
@@ -60,7 +60,7 @@ def code_of_place(context: RequestContext, space_id: str, seat_id: str | None) -
 
 def _parse_seat(text: str) -> str:
     if not text or len(text) > MAX_NAME_CHARACTERS:
-        raise parameter_refusal("seat_id", "is not the id of a seat")
+        raise parameter_error("seat_id", "is not the id of a seat")
     return text
 
 
@@ -72,7 +72,7 @@ SEAT = Parameter(
 )
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/qr",
     "The QR code of a space or seat",
     {200: QrCodeView},
@@ -88,10 +88,10 @@ async def get_code(context: RequestContext, _: None) -> web.Response:
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     seat_id = context.query.get("seat_id")
     if space is None or is_retired(state, space.id):
-        raise Refusal("not-found", "There is no such space.")
+        raise ApiError("not-found", "There is no such space.")
     if seat_id is not None and (
         is_hidden(state, context.reader_id(state), space.id, seat_id)
         or all(seat.id != seat_id for seat in space.seats)
     ):
-        raise Refusal("not-found", "There is no such seat.")
-    return json_answer(code_of_place(context, space.id, seat_id), context.index)
+        raise ApiError("not-found", "There is no such seat.")
+    return json_response(code_of_place(context, space.id, seat_id), context.index)

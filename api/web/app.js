@@ -5,7 +5,7 @@
 import { onConnection, onRefusal, origin, preloaded } from "./lib/api.js";
 import { byId, clear, el, icon, nextTask } from "./lib/dom.js";
 import { beginToFollow, follow } from "./lib/event_stream.js";
-import { language, languages, onLanguage, recall, say, switchLanguage } from "./lib/i18n.js";
+import { language, languages, onLanguage, recall, switchLanguage, translate } from "./lib/i18n.js";
 import { late, others, prefetchControls } from "./lib/others.js";
 import { keepUpToDate } from "./lib/renewal.js";
 import { go, hash, route } from "./lib/route.js";
@@ -60,25 +60,28 @@ async function show() {
   await showing.cleanup?.();
   showing = { view, cleanup: null, number };
   drawNav();
-  document.title = `${say(view.title)} · Deskraft`;
+  document.title = `${translate(view.title)} · Deskraft`;
   const container = el("section", { class: `view view-${view.path.replaceAll("/", "-")}` });
   // What came in the HTML stays until the screen takes its place.
   if (view === book && !parameters.space && byId("outline")) container.append(byId("outline"));
   clear(byId("main")).append(container);
   if (view.needs !== "nobody" && !user()) {
     container.append(
-      el("h1", { text: say(view.title) }),
+      el("h1", { text: translate(view.title) }),
       el("button", {
         type: "button",
         class: "main",
-        text: say("app.logIn"),
+        text: translate("app.logIn"),
         on: { click: () => busy(null, needLogIn) },
       }),
     );
     return;
   }
   if (!open(view)) {
-    container.append(el("h1", { text: say(view.title) }), el("p", { text: say("app.notForYou") }));
+    container.append(
+      el("h1", { text: translate(view.title) }),
+      el("p", { text: translate("app.notForYou") }),
+    );
     return;
   }
   const cleanup = await busy(null, () => view.show(container, parameters));
@@ -134,7 +137,7 @@ function drawNav() {
           data: { view: each.path },
         },
         each.path in TAB_ICONS && icon(TAB_ICONS[each.path]),
-        say(each.title),
+        translate(each.title),
       ),
     ),
   );
@@ -142,8 +145,8 @@ function drawNav() {
 
 function drawHeader() {
   if (!changed("header", isDark(), Boolean(user() && late.controls))) return;
-  byId("skip").textContent = say("app.skip");
-  byId("nav").setAttribute("aria-label", say("app.nav"));
+  byId("skip").textContent = translate("app.skip");
+  byId("nav").setAttribute("aria-label", translate("app.nav"));
   const tongue = el(
     "span",
     { class: "tongue" },
@@ -152,7 +155,7 @@ function drawHeader() {
       "select",
       {
         id: "language",
-        "aria-label": say("app.language"),
+        "aria-label": translate("app.language"),
         on: {
           change: async ({ target }) => {
             if (await (late.controls?.mayLeave() ?? true)) busy(target, () => switchLanguage(target.value));
@@ -169,7 +172,7 @@ function drawHeader() {
     type: "button",
     class: "main",
     id: "login",
-    text: say("app.logIn"),
+    text: translate("app.logIn"),
     on: { click: () => busy(null, needLogIn) },
   });
   clear(byId("tools")).append(
@@ -184,7 +187,7 @@ function drawHeader() {
 }
 
 function themeButton(kind, named) {
-  const word = say(isDark() ? "app.light" : "app.dark");
+  const word = translate(isDark() ? "app.light" : "app.dark");
   const button = el("button", {
     type: "button",
     class: kind,
@@ -208,10 +211,10 @@ const inMenu = () => [
 function drawConnection(connection) {
   const chip = byId("connection");
   chip.dataset.state = connection;
-  chip.title = say(`app.${connection}Hint`, { node: new URL(origin()).host });
+  chip.title = translate(`app.${connection}Hint`, { node: new URL(origin()).host });
   clear(chip).append(
     el("span", { class: "dot", "aria-hidden": "true" }),
-    el("span", { text: say(`app.${connection}`) }),
+    el("span", { text: translate(`app.${connection}`) }),
   );
 }
 
@@ -219,7 +222,7 @@ function drawConnection(connection) {
 function leadToPassword(code) {
   if (code !== "password-change-needed" || partOf(route()) === "account") return;
   go("account");
-  toast(say("problem.password-change-needed"));
+  toast(translate("problem.password-change-needed"));
 }
 
 /** @type {Promise<void> | null} */
@@ -263,10 +266,10 @@ async function start() {
   await words;
   if (user()) await busy(null, () => others("controls"));
   let before = user();
-  let forget = () => {};
+  let discard = () => {};
   onUser(async (now, wanted) => {
-    forget();
-    forget = before && !now && !wanted ? toast(say("app.signedOut"), { kind: "bad" }) : () => {};
+    discard();
+    discard = before && !now && !wanted ? toast(translate("app.signedOut"), { kind: "bad" }) : () => {};
     before = now;
     if (now && !late.controls) await busy(null, () => others("controls")); // they logged in in another tab
     drawHeader();
@@ -300,8 +303,8 @@ async function start() {
   if (user()) await complete();
   else if (document.documentElement.dataset.demo && !localStorage.getItem("tour")) {
     localStorage.setItem("tour", "offered");
-    const actions = [{ text: say("tour.begin"), act: () => go("tour") }];
-    addEventListener("click", toast(say("tour.offer"), { actions }), { once: true }); // who goes ahead needs none
+    const actions = [{ text: translate("tour.begin"), act: () => go("tour") }];
+    addEventListener("click", toast(translate("tour.offer"), { actions }), { once: true }); // who goes ahead needs none
   }
 }
 

@@ -62,18 +62,18 @@ class ImportJobs(BaseClient):
             while job.status in _RUNNING:
                 progress(job)
                 if job.status == "receiving":
-                    piece = {"offset": job.done, "data": data[job.done : job.done + PIECE_BYTES]}
-                    job = await self._ask_its_node("PUT", f"{path}/file", piece)
+                    chunk = {"offset": job.done, "data": data[job.done : job.done + PIECE_BYTES]}
+                    job = await self._request_from_its_node("PUT", f"{path}/file", chunk)
                 else:
                     await asyncio.sleep(POLL_SECONDS)
-                    job = await self._ask_its_node("GET", path, None)
+                    job = await self._request_from_its_node("GET", path, None)
             progress(job)
             return job
         finally:
             with suppress(DeskraftError, TimeoutError):  # the node forgets it by itself, later
                 await asyncio.wait_for(self.send_no_content("DELETE", path, None), POLL_SECONDS * 4)
 
-    async def _ask_its_node(self, method: str, path: str, body: object) -> ImportJob:
+    async def _request_from_its_node(self, method: str, path: str, body: object) -> ImportJob:
         """After `job-not-here` the next request goes to another node, by the client's choice or a load balancer's."""
         give_up_at = time.monotonic() + SEARCH_SECONDS
         while True:

@@ -235,9 +235,9 @@ def new_client(
     return client
 
 
-def forget_device(login: str) -> None:
+def delete_device(login: str) -> None:
     """Leave no trace of a login on this machine, for the servers that are asked."""
-    Logins(default_path()).forget_device(servers(), login)
+    Logins(default_path()).delete_device(servers(), login)
 
 
 def typed(prompt: str) -> str:

@@ -72,7 +72,7 @@ class Logins:
             devices[session.login] = session.device_token  # the newest at the end
         self._put(urls, session, dict(list(devices.items())[-MAX_DEVICES:]))
 
-    def forget_device(self, servers: Iterable[str], login: str) -> None:
+    def delete_device(self, servers: Iterable[str], login: str) -> None:
         """Leave no trace of that login."""
         urls = list(dict.fromkeys(servers))
         devices = _devices(self._of(urls))

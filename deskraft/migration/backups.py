@@ -23,7 +23,7 @@ def converted(path: Path) -> Iterator[tuple[Path, RecoveryKey]]:
     with tempfile.TemporaryDirectory(prefix="deskraft-") as folder:
         copy = Path(folder) / path.name
         with copy.open("wb") as file:
-            file.writelines(backup.pieces(head, convert(old).freeze(), [key.backup_key]))
+            file.writelines(backup.chunks(head, convert(old).freeze(), [key.backup_key]))
         del old
         yield copy, key
 

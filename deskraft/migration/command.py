@@ -142,13 +142,13 @@ def _refuse_old_nodes(config: Config) -> None:
 
 def _report(folders: list[Folder], done: Migration | None) -> None:
     migrated = done.migrated if done else []
-    foundings = {folder.founding for folder in folders if folder.old_files}
-    founding = done.founding if done else next(iter(foundings), None)
+    cluster_ids = {folder.cluster_id for folder in folders if folder.old_files}
+    cluster_id = done.cluster_id if done else next(iter(cluster_ids), None)
     answer = {
         "migrated": [str(folder.path) for folder in migrated],
         "unchanged": [str(folder.path) for folder in folders if folder not in migrated],
         "kept": {str(folder.path): str(folder.old_files) for folder in folders if folder.old_files},
-        "founding": founding,
+        "founding": cluster_id,
         "source": done and done.source,
         "index": done and done.index,
         "users": done and done.users,
@@ -162,8 +162,8 @@ def _report(folders: list[Folder], done: Migration | None) -> None:
         else f"{folder.path} needs no migration"
         for folder in folders
     ]
-    if founding:
-        lines.append(f"Cluster id: {founding}")
+    if cluster_id:
+        lines.append(f"Cluster id: {cluster_id}")
     if done and migrated:
         lines += [f"note: {note}; the other members' data was used" for note in done.notes]
         lines.append(

@@ -47,7 +47,7 @@ def _session(old: OldState, row: records.Session) -> object:
     return replace(row, created_at_ms=old.now_ms) if too_old else row
 
 
-def _standing(old: OldState, row: records.Standing) -> object:
+def _account_status(old: OldState, row: records.Standing) -> object:
     """One-time passwords had no expiry and no date. They get one by which they outlast the downtime of a migration."""
     if not row.must_change:
         return row
@@ -64,7 +64,7 @@ def _waiter(old: OldState, row: Waiter) -> object:
 _ADAPTERS: dict[str, Callable[[OldState, Any], object]] = {
     "outcomes": _outcome,
     "sessions": _session,
-    "standings": _standing,
+    "standings": _account_status,
     "waiters": _waiter,
 }
 
@@ -74,7 +74,7 @@ def convert(old: OldState) -> State:
     frozen = old.frozen_tables()
     runs = dict(zip(snapshot_rows.TABLES, frozen.tables(), strict=True))
     state = State()
-    state.index, state.digest, state.born, state.now_ms = old.index, old.digest, old.born, old.now_ms
+    state.index, state.digest, state.bootstrapped, state.now_ms = old.index, old.digest, old.born, old.now_ms
     try:
         for name, table in TABLES.items():  # in today's order: a row follows those it refers to
             adapt = _ADAPTERS.get(name)

@@ -115,12 +115,12 @@ def read_backup(path: Path) -> tuple[BackupHead, State]:
     try:
         with path.open("rb") as file:
             checksum = blake2b(digest_size=_HASH_BYTES)
-            for piece in _pieces(file, end):
-                checksum.update(piece)
+            for chunk in _chunks(file, end):
+                checksum.update(chunk)
             checksum.update(_BACKUP_END)
             _require(file.read() == _BACKUP_END + checksum.digest(), "it is damaged or truncated")
             file.seek(len(FORMAT_0_MAGIC))
-            return msgspec.msgpack.decode(_head(file), type=BackupHead), restore(_pieces(file, end))
+            return msgspec.msgpack.decode(_head(file), type=BackupHead), restore(_chunks(file, end))
     except (SnapshotError, ValueError) as error:
         raise CorruptBackupError(
             f"{path.name} is not a complete backup: {error}. Take another copy of it, or another backup"
@@ -139,7 +139,7 @@ def _read_snapshot(path: Path) -> tuple[Entry, Entry, ConfigurationAt | None, St
             else:  # the release still read these, which name no configuration
                 _require(magic == b"DSKSNAP1", "it has no snapshot header")
                 previous, last = msgspec.msgpack.decode(_head(file), type=tuple[Entry, Entry])
-            return previous, last, membership, restore(_pieces(file, path.stat().st_size))
+            return previous, last, membership, restore(_chunks(file, path.stat().st_size))
     except (SnapshotError, ValueError) as error:
         raise ValueError(f"{path.name}: {error}") from error
 
@@ -157,9 +157,9 @@ def _head(file: BinaryIO) -> bytes:
     return head
 
 
-def _pieces(file: BinaryIO, end: int) -> Iterator[bytes]:
-    while piece := file.read(max(0, min(_READ_BYTES, end - file.tell()))):
-        yield piece
+def _chunks(file: BinaryIO, end: int) -> Iterator[bytes]:
+    while chunk := file.read(max(0, min(_READ_BYTES, end - file.tell()))):
+        yield chunk
 
 
 def _journal_payloads(folder: Path) -> list[bytes]:

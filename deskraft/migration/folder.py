@@ -56,7 +56,7 @@ class Folder:
         except ValueError as error:
             raise StorageError(f"{path / IDENTITY} is damaged: {error}") from None
         self.path, self.cluster, self.node_id = path, owner.cluster, owner.node_id
-        self.founding = owner.birth.configuration.founding if owner.birth else ""
+        self.cluster_id = owner.birth.configuration.founding if owner.birth else ""
         self.stage: Stage = (
             "interrupted" if owner.format == _MARKER_FORMAT else "old" if owner.format else "current"
         )

@@ -52,7 +52,7 @@ class Migration:
     migrated: list[Folder]
     source: str
     index: int
-    founding: str
+    cluster_id: str
     users: int
     bookings: int
     unseen: list[str]
@@ -63,8 +63,8 @@ def is_needed(folders: Sequence[Folder], copies: Sequence[Folder]) -> bool:
     """Whether there may be something to do. Takes no lock, so it can be asked beside running nodes."""
     if any(folder.stage != "current" for folder in folders):
         return True
-    foundings = {folder.founding for folder in folders if folder.old_files}
-    return len(foundings) > (0 if copies else 1)
+    cluster_ids = {folder.cluster_id for folder in folders if folder.old_files}
+    return len(cluster_ids) > (0 if copies else 1)
 
 
 def migrate(folders: Sequence[Folder], copies: Sequence[Folder], progress: Progress) -> Migration:
@@ -81,8 +81,8 @@ def migrate(folders: Sequence[Folder], copies: Sequence[Folder], progress: Progr
         progress(f"converting the state of {best.identity.node_id}")
         state = convert(best.state)
         head = _first_snapshot_head(best, state)
-        founding = head.placed.configuration.founding if head else ""
-        due = [each for each in folders if each.stage != "current" or each.founding != founding]
+        cluster_id = head.placed.configuration.founding if head else ""
+        due = [each for each in folders if each.stage != "current" or each.cluster_id != cluster_id]
         identities = {}
         for folder in due:
             if folder.old_files is None or (folder.stage == "current" and _has_served(disks[folder])):
@@ -102,7 +102,7 @@ def migrate(folders: Sequence[Folder], copies: Sequence[Folder], progress: Progr
         for folder, identity in identities.items():  # only now: a full disk has left the old files in place
             folder.install_draft(identity)
     users, bookings = len(best.state.users), len(best.state.bookings)
-    return Migration(due, best.identity.node_id, best.last_index, founding, users, bookings, unseen, notes)
+    return Migration(due, best.identity.node_id, best.last_index, cluster_id, users, bookings, unseen, notes)
 
 
 def _most_up_to_date(folders: Sequence[Folder], progress: Progress) -> tuple[Replayed, list[str], list[str]]:
@@ -124,7 +124,10 @@ def _most_up_to_date(folders: Sequence[Folder], progress: Progress) -> tuple[Rep
         if best is None or (replayed.last_term, replayed.last_index) > (best.last_term, best.last_index):
             best = replayed
         del replayed  # at most two states are in memory
-    if len({name for name, _ in origins}) > 1 or len({founding for _, founding in origins if founding}) > 1:
+    if (
+        len({name for name, _ in origins}) > 1
+        or len({cluster_id for _, cluster_id in origins if cluster_id}) > 1
+    ):
         raise StorageError(
             "these folders belong to different clusters: move away those that are not of this one"
         )
@@ -141,7 +144,7 @@ def _most_up_to_date(folders: Sequence[Folder], progress: Progress) -> tuple[Rep
 
 def _first_snapshot_head(best: Replayed, state: State) -> SnapshotHead | None:
     """Where the new log begins; None when the members never formed a cluster, and so begin empty."""
-    if not best.configuration.founded:
+    if not best.configuration.has_cluster_id:
         if best.state.index:
             raise StorageError(
                 "this data is older than release a7b097a: start the cluster once with that release, stop it, and repeat"

@@ -28,7 +28,7 @@ def recovery_code(login: str, secret_file: Path) -> None:
     """
     from deskraft.api.accounts.factors import operator_codes
     from deskraft.api.auth.login_names import canonical_login
-    from deskraft.api.core.problems import Refusal
+    from deskraft.api.core.problems import ApiError
     from deskraft.node.config.keyring import Keyring, SecretError
 
     try:
@@ -37,7 +37,7 @@ def recovery_code(login: str, secret_file: Path) -> None:
         )
     except SecretError as error:
         context.fail(str(error))
-    except Refusal:
+    except ApiError:
         context.fail(f"{login!r} is not a valid login")
     context.show(
         {"code": code},

@@ -21,7 +21,7 @@ from deskraft.node.archive.transfer import POLL_SECONDS, SegmentFetcher, Segment
 from deskraft.node.raft.core import Core
 from deskraft.node.sequences import OnThread, Pause, Sequence, Work
 from deskraft.node.storage.disk import Disk
-from deskraft.node.storage.disk_space import Room
+from deskraft.node.storage.disk_space import DiskSpace
 from deskraft.statemachine.archive.rows import ArchiveView, segment_of
 from deskraft.statemachine.limits import ARCHIVE_SEGMENT_ROWS
 
@@ -29,7 +29,7 @@ PATROL_SECONDS = 60.0  # between the checks of two segments
 RETRY_SECONDS = 1.0  # after no member could give a segment; doubled each time
 MAX_RETRY_SECONDS = 60.0
 ALARM_RETRY_SECONDS = 16.0  # from then on each failed attempt that blocks snapshots is an alarm
-ROW_BYTES = 250  # to judge whether rows fit on the disk
+ROW_BYTES = 250  # to check whether rows fit on the disk
 
 Outcome = Generator[Work, Any, bool]
 
@@ -54,14 +54,14 @@ class ArchiveKeeper:
         self,
         host: Host,
         disk: Disk,
-        room: Room,
+        disk_space: DiskSpace,
         core: Callable[[], Core],
         send: Send,
         monotonic: Callable[[], float],
     ) -> None:
         self._host = host
         self._disk = disk
-        self._room = room
+        self._disk_space = disk_space
         self._core = core
         self._monotonic = monotonic
         self.sender = SegmentSender(disk, send, host.run)
@@ -119,7 +119,7 @@ class ArchiveKeeper:
             self._start(self._drop_given_up)
         if archive.pending_rows:
             archive.release(self.stored)
-            if segment_of(archive.mark.rows) > segment_of(self.stored) and not self.obstacle():
+            if segment_of(archive.mark.rows) > segment_of(self.stored) and not self.check_writable():
                 self._start(self._store_full)
         if (self.damaged or self.stored < self._goal.rows) and now >= self._retry_at:
             self._start(self._fetch_missing)
@@ -146,13 +146,13 @@ class ArchiveKeeper:
                 f"{error}: it is fetched from another member. {segments.last_resort(error.segment)}"
             )
 
-    def obstacle(self) -> str:
+    def check_writable(self) -> str:
         """Why pending rows cannot be written now; "" when they can, or there are none."""
         waiting = self._core().state.archive.mark.rows - self.stored
         if waiting <= 0:
             return ""
         rewritten = self.stored % ARCHIVE_SEGMENT_ROWS
-        return self.damaged.get(segment_of(self.stored)) or self._room.shortage(
+        return self.damaged.get(segment_of(self.stored)) or self._disk_space.shortage(
             "the archive", (waiting + rewritten) * ROW_BYTES
         )
 
@@ -213,7 +213,7 @@ class ArchiveKeeper:
             if (
                 lost.index > done_at
                 and lost.segment in self._files.segments
-                and not self._room.shortage("the archive", lost.count * ROW_BYTES)
+                and not self._disk_space.shortage("the archive", lost.count * ROW_BYTES)
             ):
                 yield from self._take(self._files, lost.segment, b"")
 
@@ -265,7 +265,7 @@ class ArchiveKeeper:
         try:
             check = partial(segments.is_redacted, self._disk, view, self._patrolled)
             is_redacted = yield OnThread(partial(run_paced, check))
-            if is_forgotten and not is_redacted and not self._room.low:
+            if is_forgotten and not is_redacted and not self._disk_space.low:
                 yield from self._turn()
                 yield from self._alone(
                     partial(segments.redact, self._disk, self._redacting(self._files), self._patrolled)
@@ -284,7 +284,7 @@ class ArchiveKeeper:
             yield from self._fetch(self._files, segment)
         if self.blocks_snapshots and self._retry_seconds >= ALARM_RETRY_SECONDS:
             self._host.alarm(
-                f"{self.obstacle()}, and no member supplies an intact copy. No snapshot is written, so the journal grows. "
+                f"{self.check_writable()}, and no member supplies an intact copy. No snapshot is written, so the journal grows. "
                 + segments.last_resort(segment_of(self.stored))
             )
         while self.stored < self._goal.rows:
@@ -302,7 +302,7 @@ class ArchiveKeeper:
             self._retry_seconds = RETRY_SECONDS
 
     def _fetch(self, view: ArchiveView, segment: int) -> Outcome:
-        if self._room.shortage("the archive", len(view.span(segment)) * ROW_BYTES):
+        if self._disk_space.shortage("the archive", len(view.span(segment)) * ROW_BYTES):
             return False
         if (yield from self._take(view, segment, b"")):
             return True  # it was fetched before a restart, or an operator has put it there

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, TypeVar
 
 from deskraft.node.archive import segments
 from deskraft.node.archive.columns import Batch
+from deskraft.node.archive.fair_queue import FairQueue
 from deskraft.node.archive.newest import NEWEST_ROWS, NewestRows
 from deskraft.node.archive.pacing import SHORT_REST_SECONDS, run_paced
 from deskraft.node.archive.segments import DamagedSegmentError
-from deskraft.node.archive.turns import Turns
 from deskraft.node.archive.wanted import ANY_TIME as ANY_TIME
 from deskraft.node.archive.wanted import Wanted as Wanted
 from deskraft.node.errors import ArchiveUnavailableError, StorageError, UnavailableError
@@ -62,7 +62,7 @@ class ArchiveReader:
         self._writer = ThreadPoolExecutor(1, "archive-index")
         self._readers = ThreadPoolExecutor(READ_THREADS, "archive-read")
         self._step: asyncio.Task[None] | None = None
-        self._turns = Turns()
+        self._turns = FairQueue()
         self._cached: dict[int, Row] = {}  # by number; redacted after they are taken from here
         self._files = segments.BlockReader(disk)
         self.newest = NewestRows()

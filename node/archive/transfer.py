@@ -20,7 +20,7 @@ from deskraft.statemachine.archive.rows import ArchiveView
 MIN_ARCHIVE_CHUNK_BYTES = 8 << 10
 MAX_ARCHIVE_CHUNK_BYTES = 512 << 10
 ROUND_TRIP_SECONDS = 0.25  # aimed at: longer chunks would hold up heartbeats
-ASK_AGAIN_SECONDS = 1.0
+RETRY_SECONDS = 1.0
 ATTEMPTS = 3  # without an answer; then another member is asked
 POLL_SECONDS = 0.01
 BUSY_BYTES_PER_SECOND = 4_000_000
@@ -50,26 +50,26 @@ class SegmentSender:
         held = self._held.get(peer_id)
         if want.offset_bytes and held is not None and held[0] == want.segment:
             if not self._is_busy or want.offset_bytes < BUSY_CHUNK_BYTES:
-                self._answer(peer_id, want)
+                self._respond(peer_id, want)
             elif peer_id not in self._loading:
                 self._loading.add(peer_id)
-                self._run(self._answer_later(peer_id, want))
+                self._run(self._respond_later(peer_id, want))
         elif peer_id not in self._loading:
             least = STILL_BUSY_ENTRIES if self._is_busy else BUSY_ENTRIES
             self._is_busy, self._index = index - self._index >= least, index
             self._loading.add(peer_id)
             self._run(self._load(peer_id, want, view))
 
-    def _answer_later(self, peer_id: str, want: ArchiveWant) -> Sequence:
+    def _respond_later(self, peer_id: str, want: ArchiveWant) -> Sequence:
         yield Pause(min(want.size_bytes, BUSY_CHUNK_BYTES) / BUSY_BYTES_PER_SECOND)
         self._loading.discard(peer_id)
         if peer_id in self._held:
-            self._answer(peer_id, want)
+            self._respond(peer_id, want)
 
     def _load(self, peer_id: str, want: ArchiveWant, view: ArchiveView) -> Sequence:
         self._held[peer_id] = yield OnThread(lambda: self._content(view, want.segment))
         self._loading.discard(peer_id)
-        self._answer(peer_id, want)
+        self._respond(peer_id, want)
 
     def _content(self, view: ArchiveView, segment: int) -> tuple[int, bytes, int]:
         try:
@@ -83,7 +83,7 @@ class SegmentSender:
             data = b""
         return segment, data, zlib.crc32(data)
 
-    def _answer(self, peer_id: str, want: ArchiveWant) -> None:
+    def _respond(self, peer_id: str, want: ArchiveWant) -> None:
         segment, data, crc = self._held[peer_id]
         end = want.offset_bytes + min(
             want.size_bytes, BUSY_CHUNK_BYTES if self._is_busy else MAX_ARCHIVE_CHUNK_BYTES
@@ -117,20 +117,20 @@ class SegmentFetcher:
             self._data.clear()
         self._peer_id, self._segment, self._unanswered = peer_id, segment, 0
         self.was_answered = False
-        self._ask()
+        self._request()
         while self._peer_id:
-            if self._monotonic() > self._asked_at + ASK_AGAIN_SECONDS:
+            if self._monotonic() > self._asked_at + RETRY_SECONDS:
                 if self._unanswered >= ATTEMPTS:
                     self._peer_id = ""
                     return b""
                 self._chunk_bytes = MIN_ARCHIVE_CHUNK_BYTES
-                self._ask()
+                self._request()
             yield Pause(POLL_SECONDS)
         self.was_answered = True
         data, self._data = self._data, bytearray()
         return bytes(data)
 
-    def _ask(self) -> None:
+    def _request(self) -> None:
         self._asked_at = self._monotonic()
         self._unanswered += 1
         self._send(self._peer_id, ArchiveWant(self._segment, len(self._data), self._chunk_bytes))
@@ -152,4 +152,4 @@ class SegmentFetcher:
         if len(self._data) >= chunk.total_bytes:
             self._peer_id = ""
         else:
-            self._ask()
+            self._request()

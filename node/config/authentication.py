@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
-from deskraft.node.config.yaml_source import Mistake, Section, refuse_type, take_text
+from deskraft.node.config.yaml_source import ConfigValueError, Section, refuse_type, take_text
 
 SAMPLES = 64  # lines whose form and order are checked when cluster.yml is read
 
@@ -37,7 +37,7 @@ class AuthenticationConfig:
 
 
 def take_authentication(key: str, value: object, folder: Path) -> AuthenticationConfig:
-    """Read the section. Raises `Mistake`."""
+    """Read the section. Raises `ConfigValueError`."""
     section = Section(key, value)
     config = AuthenticationConfig(
         section.optional("breached_passwords", None, _hash_list, folder),
@@ -83,9 +83,9 @@ def _hash_list(key: str, value: object, folder: Path) -> Path:
             size = _size(file)
             hashes = [_hash_from(file, size * number // SAMPLES) for number in range(SAMPLES)]
     except (OSError, ValueError) as error:
-        raise Mistake(key, f"a file with one SHA-1 hash a line expected: {error}") from error
+        raise ConfigValueError(key, f"a file with one SHA-1 hash a line expected: {error}") from error
     if hashes != sorted(hashes):
-        raise Mistake(key, f"{path} is not sorted: sort it with LC_ALL=C sort -f")
+        raise ConfigValueError(key, f"{path} is not sorted: sort it with LC_ALL=C sort -f")
     return path
 
 

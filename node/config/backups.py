@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from deskraft.node.config.yaml_source import Mistake, Section, take_text, take_whole
+from deskraft.node.config.yaml_source import ConfigValueError, Section, take_text, take_whole
 from deskraft.statemachine.cluster.backups.model import LOCATION_PATTERN, BackupSchedule
 from deskraft.statemachine.limits import MAX_BACKUP_MINUTES, MAX_BACKUPS_KEPT, MIN_BACKUP_MINUTES
 
@@ -36,7 +36,7 @@ class S3Config:
 
 
 def take_s3(key: str, value: object, folder: Path) -> S3Config:
-    """Relative paths count from `folder`. Raises `Mistake`."""
+    """Relative paths count from `folder`. Raises `ConfigValueError`."""
 
     def path(key: str, value: object) -> Path:
         return folder / take_text(key, value)
@@ -53,16 +53,16 @@ def take_s3(key: str, value: object, folder: Path) -> S3Config:
 
 
 def take_schedule(key: str, value: object, folder: Path) -> BackupSchedule:
-    """`{every, keep, to}`; a relative `to` counts from `folder`. Raises `Mistake`."""
+    """`{every, keep, to}`; a relative `to` counts from `folder`. Raises `ConfigValueError`."""
     section = Section(key, value)
     every = take_text(*section.take("every"), _EVERY, "a time such as 30m, 6h or 1d")
     minutes = int(every[:-1]) * _UNIT_MINUTES[every[-1]]
     if not MIN_BACKUP_MINUTES <= minutes <= MAX_BACKUP_MINUTES:
-        raise Mistake(section.key("every"), f"{every} is not between 1m and 31d")
+        raise ConfigValueError(section.key("every"), f"{every} is not between 1m and 31d")
     keep = section.optional("keep", DEFAULT_KEPT, take_whole, 1, MAX_BACKUPS_KEPT)
     to = take_text(*section.take("to"))
     location = to if "://" in to else str(folder / to)
     if not re.match(LOCATION_PATTERN, location):
-        raise Mistake(section.key("to"), "a folder or s3://bucket/prefix expected")
+        raise ConfigValueError(section.key("to"), "a folder or s3://bucket/prefix expected")
     section.close()
     return BackupSchedule(minutes, keep, location)

@@ -29,7 +29,7 @@ from deskraft.node.config.registration import take_registration
 from deskraft.node.config.tls import TlsConfig, take_tls
 from deskraft.node.config.web import WebConfig, take_origin, take_web
 from deskraft.node.config.yaml_source import (
-    Mistake,
+    ConfigValueError,
     Section,
     read_document,
     refuse_type,
@@ -52,7 +52,9 @@ MAX_SNAPSHOT_EVERY_ENTRIES = 10_000_000
 MAX_SPACES = 100
 # They are created by one command, which must stay far below the size limit of a log entry.
 MAX_SEATS_IN_ALL = 2_000
-MAX_BIRTH_BYTES = 192 << 10  # of that command's spaces; a command may have 256 KiB (node/raft/proposals.py)
+MAX_BOOTSTRAP_BYTES = (
+    192 << 10
+)  # of that command's spaces; a command may have 256 KiB (node/raft/proposals.py)
 CELL_MINUTES = CELL_SECONDS // 60
 DAY_MINUTES = 24 * 60
 
@@ -153,32 +155,32 @@ class Config:
         return address.raft_host, address.raft_port
 
     @property
-    def birth(self) -> membership.ConfigurationAt:
+    def initial_configuration(self) -> membership.ConfigurationAt:
         """The configuration that a new directory begins with; later the log and its snapshots count."""
         if self.joined_by is not None:
             return self.joined_by
         addresses = {member_id: (address.raft, address.api) for member_id, address in self.nodes.items()}
-        return membership.ConfigurationAt(0, membership.birth(addresses))
+        return membership.ConfigurationAt(0, membership.bootstrap_configuration(addresses))
 
 
 def load_config(path: Path) -> Config:
     """Read and check cluster.yml. Raises `ConfigError` with one line that names the file and the key."""
     try:
         return replace(_config(read_document(path), path.absolute().parent), source=path.absolute())
-    except Mistake as mistake:
-        where = f"{mistake.key}: " if mistake.key else ""
-        raise ConfigError(f"{path.name}: {where}{mistake.text}") from None
+    except ConfigValueError as error:
+        where = f"{error.key}: " if error.key else ""
+        raise ConfigError(f"{path.name}: {where}{error.text}") from None
 
 
 def member_address(member_id: str, raft: str, api: str) -> NodeAddress:
-    """A member's addresses as cluster.yml would take them. Raises `Mistake` with the key `id`, `raft` or `api`."""
+    """A member's addresses as cluster.yml would take them. Raises `ConfigValueError` with the key `id`, `raft` or `api`."""
     take_text("id", member_id, _NAME, _NAME_RULE)
     taken: set[tuple[str, int]] = set()
     return NodeAddress(*_address("raft", raft, taken), *_address("api", api, taken))
 
 
 def bind_address(key: str, value: object) -> tuple[str, int]:
-    """Parse a listen address, `0.0.0.0` and `[::]` included. Raises `Mistake`."""
+    """Parse a listen address, `0.0.0.0` and `[::]` included. Raises `ConfigValueError`."""
     return _address(key, value, set(), to_listen=True)
 
 
@@ -196,7 +198,7 @@ def joining_config(
 
     Of `file`, the others' cluster.yml, it takes how it reaches the world: mail, broker and webhooks, pages and logs, certificates.
 
-    Raises `Mistake` for a record that no Deskraft node writes.
+    Raises `ConfigValueError` for a record that no Deskraft node writes.
     """
     node_id, address = own
     members = joined_by.configuration.members
@@ -251,7 +253,9 @@ def _config(document: object, folder: Path) -> Config:
     s3 = top.optional("s3", None, take_s3, folder)
     top.close()
     if s3 is None and bootstrap.backup is not None and bootstrap.backup.folder.startswith(S3_SCHEME):
-        raise Mistake("bootstrap.backup.to", "a bucket needs the key s3, with the endpoint of the storage")
+        raise ConfigValueError(
+            "bootstrap.backup.to", "a bucket needs the key s3, with the endpoint of the storage"
+        )
     if outbox.smtp is not None and not outbox.smtp.page_url:
         outbox = replace(outbox, smtp=replace(outbox.smtp, page_url=web.public_url))
     return Config(
@@ -290,15 +294,15 @@ def _refuse_voters(key: str, count: int) -> None:
     if count in VOTERS_ALLOWED:
         return
     if count == 0:
-        raise Mistake(key, "no members; use 3 or 5")
+        raise ConfigValueError(key, "no members; use 3 or 5")
     if count == 1:
-        raise Mistake(key, "1 member survives no failure; use 3 or 5")
+        raise ConfigValueError(key, "1 member survives no failure; use 3 or 5")
     if count % 2 == 0:
-        raise Mistake(
+        raise ConfigValueError(
             key,
             f"{count} members: an even number survives no more failures than {count - 1}; use 3 or 5",
         )
-    raise Mistake(
+    raise ConfigValueError(
         key, f"{count} members: every write would wait for more of them than it needs to; use 3 or 5"
     )
 
@@ -310,12 +314,12 @@ def _address(
         refuse_type(key, 'a string "host:port"', value)
     host, colon, port_text = value.rpartition(":")
     if not colon or not host:
-        raise Mistake(key, f'{shown(value)} is not "host:port"')
+        raise ConfigValueError(key, f'{shown(value)} is not "host:port"')
     if not re.fullmatch(r"[0-9]{1,5}", port_text) or not 1 <= int(port_text) <= 65535:
-        raise Mistake(key, f"bad port {shown(port_text)}: a number from 1 to 65535 expected")
+        raise ConfigValueError(key, f"bad port {shown(port_text)}: a number from 1 to 65535 expected")
     address = (_host(key, host, to_listen=to_listen), int(port_text))
     if address in taken:
-        raise Mistake(key, f"duplicate address {joined(*address)}")
+        raise ConfigValueError(key, f"duplicate address {joined(*address)}")
     taken.add(address)
     return address
 
@@ -326,14 +330,14 @@ def _host(key: str, text: str, *, to_listen: bool) -> str:
         ip = ipaddress.ip_address(text[1:-1] if bracketed else text)
     except ValueError:
         if bracketed or not _HOST_NAME.fullmatch(text) or re.fullmatch(r"[0-9.]+", text):
-            raise Mistake(
+            raise ConfigValueError(
                 key, f"bad host {shown(text)}: a name, an IPv4 address or [an IPv6 address] expected"
             ) from None
         return text.lower()
     if ip.version == 6 and not bracketed:
-        raise Mistake(key, f"an IPv6 address needs brackets: [{ip}]")
+        raise ConfigValueError(key, f"an IPv6 address needs brackets: [{ip}]")
     if ip.is_multicast or (ip.is_unspecified and not to_listen):
-        raise Mistake(
+        raise ConfigValueError(
             key,
             f"{ip} cannot be dialled by the other members; give one address of this machine, and use bind to listen on all of them",
         )
@@ -358,18 +362,18 @@ def _bootstrap(key: str, value: object, folder: Path) -> Bootstrap:
     )
     section.close()
     if not 1 <= len(spaces) <= MAX_SPACES:
-        raise Mistake(spaces_key, f"1 to {MAX_SPACES} spaces expected, not {len(spaces)}")
+        raise ConfigValueError(spaces_key, f"1 to {MAX_SPACES} spaces expected, not {len(spaces)}")
     _refuse_repeats((space.id for space in spaces), lambda i: f"{spaces_key}[{i}].id", "space")
     seats = sum(len(space.seats) for space in spaces)
     if seats > MAX_SEATS_IN_ALL:
-        raise Mistake(
+        raise ConfigValueError(
             spaces_key, f"{seats} seats in all; at most {MAX_SEATS_IN_ALL} can be created at bootstrap"
         )
     size_bytes = len(msgspec.msgpack.encode(spaces))
-    if size_bytes > MAX_BIRTH_BYTES:
-        raise Mistake(
+    if size_bytes > MAX_BOOTSTRAP_BYTES:
+        raise ConfigValueError(
             spaces_key,
-            f"{size_bytes} bytes of names and labels; at most {MAX_BIRTH_BYTES} can be created at bootstrap",
+            f"{size_bytes} bytes of names and labels; at most {MAX_BOOTSTRAP_BYTES} can be created at bootstrap",
         )
     return Bootstrap(login, password_env, spaces, backup=backup, oidc=oidc, registration=registration)
 
@@ -378,7 +382,7 @@ def _refuse_repeats(ids: Iterable[str], key_of: Callable[[int], str], noun: str)
     seen: set[str] = set()
     for position, item in enumerate(ids):
         if item in seen:
-            raise Mistake(key_of(position), f"duplicate {noun} {item}")
+            raise ConfigValueError(key_of(position), f"duplicate {noun} {item}")
         seen.add(item)
 
 
@@ -395,11 +399,11 @@ def _space(key: str, value: object) -> NewSpace:
     seats = _seats(*section.take("seats"))
     section.close()
     if closes <= opens:
-        raise Mistake(closes_key, f"{shown(closes_value)} is not after opens")
+        raise ConfigValueError(closes_key, f"{shown(closes_value)} is not after opens")
     if slot % CELL_MINUTES:
-        raise Mistake(slot_key, f"{slot} is not a multiple of {CELL_MINUTES} minutes")
+        raise ConfigValueError(slot_key, f"{slot} is not a multiple of {CELL_MINUTES} minutes")
     if slot > closes - opens:
-        raise Mistake(
+        raise ConfigValueError(
             slot_key, f"a slot of {slot} minutes does not fit the {closes - opens} minutes of opening time"
         )
     return NewSpace(space_id, name, timezone, opens, closes, slot, seats)
@@ -410,7 +414,7 @@ def _timezone(key: str, value: object) -> str:
     try:
         ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):  # OSError: "Europe" is a folder of the database
-        raise Mistake(
+        raise ConfigValueError(
             key, f"unknown time zone {shown(name)}; an IANA name such as Europe/Moscow expected"
         ) from None
     return name
@@ -423,9 +427,9 @@ def _clock(key: str, value: object, latest: int) -> int:
     minutes = parse_clock(str(value))
     if minutes is None or minutes > latest:
         end = f"{latest // 60:02}:{latest % 60:02}"
-        raise Mistake(key, f'{shown(value)} is not a time of day from "00:00" to "{end}"')
+        raise ConfigValueError(key, f'{shown(value)} is not a time of day from "00:00" to "{end}"')
     if minutes % CELL_MINUTES:
-        raise Mistake(key, f"{shown(value)} is not on a multiple of {CELL_MINUTES} minutes")
+        raise ConfigValueError(key, f"{shown(value)} is not on a multiple of {CELL_MINUTES} minutes")
     return minutes
 
 
@@ -445,8 +449,8 @@ def _seats(key: str, value: object) -> tuple[Seat, ...]:
             seat_id = take_text(inner, item, _SEAT_ID, _SEAT_ID_RULE)
             seats.append(Seat(seat_id, seat_id))
     if not seats:
-        raise Mistake(key, "a space needs at least one seat")
+        raise ConfigValueError(key, "a space needs at least one seat")
     if len(seats) > MAX_SEATS_PER_SPACE:
-        raise Mistake(key, f"{len(seats)} seats; a space can have at most {MAX_SEATS_PER_SPACE}")
+        raise ConfigValueError(key, f"{len(seats)} seats; a space can have at most {MAX_SEATS_PER_SPACE}")
     _refuse_repeats((seat.id for seat in seats), lambda i: f"{key}[{i}]", "seat")
     return tuple(seats)

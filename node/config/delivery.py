@@ -19,7 +19,7 @@ from typing import Literal
 from urllib.parse import urlsplit
 
 from deskraft.node.config.yaml_source import (
-    Mistake,
+    ConfigValueError,
     Section,
     shown,
     take_items,
@@ -129,7 +129,7 @@ class OutboxConfig:
 
 
 def take_outbox(top: Section, folder: Path) -> OutboxConfig:
-    """Take the four keys from the top of cluster.yml; relative paths count from `folder`. Raises `Mistake`."""
+    """Take the four keys from the top of cluster.yml; relative paths count from `folder`. Raises `ConfigValueError`."""
     return OutboxConfig(
         top.optional("smtp", None, _smtp, folder),
         top.optional("nats", None, _nats, folder),
@@ -139,11 +139,11 @@ def take_outbox(top: Section, folder: Path) -> OutboxConfig:
 
 
 def with_passwords(config: OutboxConfig, environment: Mapping[str, str] = os.environ) -> OutboxConfig:
-    """The same with its passwords. Raises `Mistake` for a variable that is not set."""
+    """The same with its passwords. Raises `ConfigValueError` for a variable that is not set."""
 
     def password(key: str, name: str) -> str:
         if name and not environment.get(name):
-            raise Mistake(f"{key}.password_env", f"the environment variable {name} is not set")
+            raise ConfigValueError(f"{key}.password_env", f"the environment variable {name} is not set")
         return environment[name] if name else ""
 
     smtp, nats = config.smtp, config.nats
@@ -163,13 +163,15 @@ def _smtp(key: str, value: object, folder: Path) -> Smtp:
     oauth = section.optional("oauth", None, _oauth)
     user, password_env = _log_in(section)
     if oauth is not None and not user:
-        raise Mistake(section.key("user"), "the key is missing; oauth needs user and password_env")
+        raise ConfigValueError(section.key("user"), "the key is missing; oauth needs user and password_env")
     connections = section.optional("connections", Smtp.connections, take_whole, 1, MAX_SMTP_CONNECTIONS)
     page_url = section.optional("page_url", "", _page_url)
     ca_file = section.optional("ca_file", "", _authorities, folder)
     section.close()
     if user and security == "none":
-        raise Mistake(section.key("security"), "a password is not sent without TLS; use starttls or tls")
+        raise ConfigValueError(
+            section.key("security"), "a password is not sent without TLS; use starttls or tls"
+        )
     return Smtp(
         host,
         port,
@@ -199,7 +201,9 @@ def _sender(key: str, value: object) -> str:
     sender = take_text(key, value)
     name, address = parseaddr(sender)
     if not is_address(address) or not name.isprintable():
-        raise Mistake(key, f'{shown(sender)} is not an email address; "Desk <desk@example.org>" expected')
+        raise ConfigValueError(
+            key, f'{shown(sender)} is not an email address; "Desk <desk@example.org>" expected'
+        )
     return sender
 
 
@@ -209,7 +213,7 @@ def _authorities(key: str, value: object, folder: Path) -> str:
         ssl.create_default_context(cafile=path)
     except OSError as error:  # not there, or not PEM (ssl.SSLError is one)
         reason = error.strerror or error.args[0] if error.args else "unreadable"
-        raise Mistake(key, f"no certificates can be read from {path}: {reason}") from None
+        raise ConfigValueError(key, f"no certificates can be read from {path}: {reason}") from None
     return str(path)
 
 
@@ -217,14 +221,14 @@ def _security(key: str, value: object) -> Security:
     for known in _SECURITIES:
         if value == known:
             return known
-    raise Mistake(key, f"{shown(value)} is not one of {', '.join(_SECURITIES)}")
+    raise ConfigValueError(key, f"{shown(value)} is not one of {', '.join(_SECURITIES)}")
 
 
 def _page_url(key: str, value: object) -> str:
     text = take_text(key, value)
     parts = urlsplit(text)
     if parts.scheme not in ("http", "https") or not parts.netloc or parts.query or parts.fragment:
-        raise Mistake(key, f"{shown(text)} is not a URL such as https://desk.example.org")
+        raise ConfigValueError(key, f"{shown(text)} is not a URL such as https://desk.example.org")
     return text.rstrip("/")
 
 
@@ -236,7 +240,7 @@ def _nats(key: str, value: object, folder: Path) -> Nats:
         for i, item in enumerate(take_items(servers_key, servers_value))
     )
     if not 1 <= len(servers) <= MAX_NATS_SERVERS:
-        raise Mistake(servers_key, f"1 to {MAX_NATS_SERVERS} servers expected, not {len(servers)}")
+        raise ConfigValueError(servers_key, f"1 to {MAX_NATS_SERVERS} servers expected, not {len(servers)}")
     rule = "letters, digits, '-', '_'"
     stream = section.optional("stream", Nats.stream, take_text, _STREAM, f"{rule}, 64 at most")
     prefix = section.optional("prefix", Nats.prefix, take_text, _SUBJECT, f"{rule}, and dots in between")
@@ -250,7 +254,9 @@ def _nats(key: str, value: object, folder: Path) -> Nats:
     section.close()
     plain = [server for server in servers if not server.startswith("tls://") and not _is_loopback(server)]
     if plain and (user or tls != NatsTls()):
-        raise Mistake(servers_key, f"a password or a certificate requires TLS; use tls:// in {plain[0]}")
+        raise ConfigValueError(
+            servers_key, f"a password or a certificate requires TLS; use tls:// in {plain[0]}"
+        )
     return Nats(
         servers,
         stream,
@@ -266,7 +272,7 @@ def _nats(key: str, value: object, folder: Path) -> Nats:
 
 def _flag(key: str, value: object) -> bool:
     if not isinstance(value, bool):
-        raise Mistake(key, f"true or false expected, not {shown(value)}")
+        raise ConfigValueError(key, f"true or false expected, not {shown(value)}")
     return value
 
 
@@ -278,12 +284,12 @@ def _syslog(key: str, value: object, folder: Path) -> Syslog:
     section.close()
     found = _SYSLOG_SERVER.fullmatch(take_text(server_key, given))
     if found is None or not 0 < (port := int(found[3] or SYSLOG_PORTS[found[1]])) <= 65535:
-        raise Mistake(
+        raise ConfigValueError(
             server_key,
             f"{shown(given)} is not an address such as tls://siem.example.org:6514 or tcp://127.0.0.1:514",
         )
     if found[1] == "tcp" and files != NatsTls():
-        raise Mistake(server_key, "certificates need tls://")
+        raise ConfigValueError(server_key, "certificates need tls://")
     return Syslog(found[2].strip("[]"), port, files if found[1] == "tls" else None, newline_framing)
 
 
@@ -312,9 +318,9 @@ def _nats_server(key: str, value: object) -> str:
         or parts.query
         or parts.fragment
     ):
-        raise Mistake(key, f"{shown(text)} is not a server address such as nats://127.0.0.1:4222")
+        raise ConfigValueError(key, f"{shown(text)} is not a server address such as nats://127.0.0.1:4222")
     if parts.username is not None or parts.password is not None:
-        raise Mistake(key, "a password does not belong in the file; use user and password_env")
+        raise ConfigValueError(key, "a password does not belong in the file; use user and password_env")
     return text
 
 
@@ -328,7 +334,7 @@ def _webhook_allow(key: str, value: object) -> tuple[str, ...]:
 def _allowed_hosts(key: str, value: object) -> tuple[str, ...]:
     allowed = tuple(_allowed(f"{key}[{i}]", item) for i, item in enumerate(take_items(key, value)))
     if len(allowed) > MAX_ALLOWED_HOSTS:
-        raise Mistake(key, f"at most {MAX_ALLOWED_HOSTS} expected, not {len(allowed)}")
+        raise ConfigValueError(key, f"at most {MAX_ALLOWED_HOSTS} expected, not {len(allowed)}")
     return allowed
 
 
@@ -338,7 +344,7 @@ def _allowed(key: str, value: object) -> str:
     try:
         AllowedHosts.of((text,))
     except ValueError:
-        raise Mistake(
+        raise ConfigValueError(
             key, f"{shown(text)} is not a host name, IP address, network such as 10.0.0.0/8 or host:port"
         ) from None
     return text
@@ -357,4 +363,4 @@ def _refuse_half(section: Section, **pair: str) -> None:
     missing = [name for name, value in pair.items() if not value]
     if len(missing) == 1:
         (there,) = pair.keys() - missing
-        raise Mistake(section.key(missing[0]), f"the key is missing; {there} needs it")
+        raise ConfigValueError(section.key(missing[0]), f"the key is missing; {there} needs it")

@@ -12,7 +12,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.oidc_presets import GENERIC, PRESETS
 from deskraft.node.config.registration import take_domains
 from deskraft.node.config.sealing import seal
-from deskraft.node.config.yaml_source import Mistake, Section, take_items, take_text, take_whole
+from deskraft.node.config.yaml_source import ConfigValueError, Section, take_items, take_text, take_whole
 from deskraft.statemachine.accounts.sso_settings.model import FirstLogIn, Provider
 from deskraft.statemachine.limits import MAX_PROVIDERS, SESSION_MS
 
@@ -43,20 +43,22 @@ class ProviderSeed(NamedTuple):
 
 
 def take_providers(key: str, value: object) -> tuple[ProviderSeed, ...]:
-    """Read the list. Raises `Mistake`."""
+    """Read the list. Raises `ConfigValueError`."""
     seeds = tuple(_seed(f"{key}[{i}]", each) for i, each in enumerate(take_items(key, value)))
     if len(seeds) > MAX_PROVIDERS or len({seed.provider.id for seed in seeds}) < len(seeds):
-        raise Mistake(key, f"at most {MAX_PROVIDERS} providers expected, with unique ids")
+        raise ConfigValueError(key, f"at most {MAX_PROVIDERS} providers expected, with unique ids")
     return seeds
 
 
 def with_secrets(seeds: tuple[ProviderSeed, ...], keyring: Keyring) -> tuple[Provider, ...]:
-    """The providers with their secrets from the environment, sealed. Raises `Mistake` for one that is missing."""
+    """The providers with their secrets from the environment, sealed. Raises `ConfigValueError` for one that is missing."""
     providers = []
     for number, (provider, name) in enumerate(seeds):
         secret = os.environb.get(name.encode(), b"")
         if name and not 0 < len(secret) <= MAX_CLIENT_SECRET_CHARACTERS:
-            raise Mistake(f"bootstrap.oidc[{number}].client_secret_env", f"set {name} to the client secret")
+            raise ConfigValueError(
+                f"bootstrap.oidc[{number}].client_secret_env", f"set {name} to the client secret"
+            )
         providers.append(replace(provider, secret=seal(keyring, secret, provider.issuer) if name else None))
     return tuple(providers)
 
@@ -105,5 +107,5 @@ def _scopes(key: str, value: object) -> tuple[str, ...]:
         take_text(key, each) for each in (value.split() if isinstance(value, str) else take_items(key, value))
     )
     if len(scopes) > MAX_SCOPES:
-        raise Mistake(key, f"at most {MAX_SCOPES} scopes expected")
+        raise ConfigValueError(key, f"at most {MAX_SCOPES} scopes expected")
     return scopes

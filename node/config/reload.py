@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from deskraft.node.config.cluster_file import Config
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 
 TAKEN_UP = frozenset(
     {
@@ -41,9 +41,9 @@ class Reread(NamedTuple):
 
 
 def reread(now: Config, file: Config) -> Reread:
-    """Compare the running configuration `now` with the current file. Raises `Mistake` when it is another cluster's."""
+    """Compare the running configuration `now` with the current file. Raises `ConfigValueError` when it is another cluster's."""
     if file.cluster != now.cluster:
-        raise Mistake("cluster", f"this node belongs to {now.cluster}, not to {file.cluster}")
+        raise ConfigValueError("cluster", f"this node belongs to {now.cluster}, not to {file.cluster}")
     joined = now.joined_by is not None
     before, after = _settings(now, joined=joined), _settings(file, joined=joined)
     differ = sorted(key for key in before | after if before.get(key) != after.get(key))

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
-from deskraft.node.config.yaml_source import Mistake, Section, shown, take_text
+from deskraft.node.config.yaml_source import ConfigValueError, Section, shown, take_text
 
 TlsMode = Literal["accept", "require"]
 
@@ -37,7 +37,7 @@ class TlsConfig:
 
 
 def take_tls(top: Section, folder: Path) -> tuple[TlsConfig | None, TlsConfig | None]:
-    """`tls` and `peer_tls`; relative paths count from `folder`. Raises `Mistake`."""
+    """`tls` and `peer_tls`; relative paths count from `folder`. Raises `ConfigValueError`."""
     return top.optional("tls", None, _tls, folder, False), top.optional("peer_tls", None, _tls, folder, True)
 
 
@@ -54,4 +54,4 @@ def _tls(key: str, value: object, folder: Path, between_members: bool) -> TlsCon
 def _mode(key: str, value: object) -> TlsMode:
     if value == "accept" or value == "require":
         return value
-    raise Mistake(key, f"{shown(value)} is not allowed: accept or require expected")
+    raise ConfigValueError(key, f"{shown(value)} is not allowed: accept or require expected")

@@ -11,7 +11,14 @@ from typing import Literal
 from urllib.parse import urlsplit
 
 from deskraft.node.config.authentication import AuthenticationConfig, take_authentication
-from deskraft.node.config.yaml_source import Mistake, Section, shown, take_items, take_text, take_whole
+from deskraft.node.config.yaml_source import (
+    ConfigValueError,
+    Section,
+    shown,
+    take_items,
+    take_text,
+    take_whole,
+)
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 AccessLogKind = Literal["off", "errors", "all"]
@@ -69,7 +76,7 @@ class WebConfig:
 
 
 def take_web(top: Section, folder: Path, take_address: Callable[[str, object], tuple[str, int]]) -> WebConfig:
-    """Read the keys, all of which may be left out. Raises `Mistake`."""
+    """Read the keys, all of which may be left out. Raises `ConfigValueError`."""
     return WebConfig(
         top.optional("public_url", "", take_origin),
         top.optional("trusted_proxies", (), _networks),
@@ -89,19 +96,19 @@ def _access_log(key: str, value: object) -> AccessLogKind:
         return "off"
     if value == "off" or value == "errors" or value == "all":
         return value
-    raise Mistake(key, f"{shown(value)} is not allowed: off, errors or all expected")
+    raise ConfigValueError(key, f"{shown(value)} is not allowed: off, errors or all expected")
 
 
 def _log_level(key: str, value: object) -> LogLevel:
     if value == "debug" or value == "info" or value == "warning":
         return value
-    raise Mistake(key, f"{shown(value)} is not allowed: debug, info or warning expected")
+    raise ConfigValueError(key, f"{shown(value)} is not allowed: debug, info or warning expected")
 
 
 def _log_format(key: str, value: object) -> LogFormat:
     if value == "text" or value == "json":
         return value
-    raise Mistake(key, f"{shown(value)} is not allowed: text or json expected")
+    raise ConfigValueError(key, f"{shown(value)} is not allowed: text or json expected")
 
 
 def _limits(key: str, value: object) -> Limits:
@@ -128,17 +135,17 @@ def _tracing(key: str, value: object) -> TracingConfig:
 
 
 def take_origin(key: str, value: object) -> str:
-    """Scheme, host, and the port where it is not the usual one. Raises `Mistake`."""
+    """Scheme, host, and the port where it is not the usual one. Raises `ConfigValueError`."""
     text = take_text(key, value)
     rule = "the address that people type, as https://desks.example.org"
     try:
         parts = urlsplit(text)
         port = parts.port
     except ValueError:
-        raise Mistake(key, f"{shown(text)} is not allowed: {rule}") from None
+        raise ConfigValueError(key, f"{shown(text)} is not allowed: {rule}") from None
     plain = parts.username is None and not parts.query and not parts.fragment and parts.path in ("", "/")
     if parts.scheme not in ("http", "https") or not parts.hostname or not plain:
-        raise Mistake(key, f"{shown(text)} is not allowed: {rule}")
+        raise ConfigValueError(key, f"{shown(text)} is not allowed: {rule}")
     host = f"[{parts.hostname}]" if ":" in parts.hostname else parts.hostname
     usual = port is None or port == {"http": 80, "https": 443}[parts.scheme]
     return f"{parts.scheme}://{host}{'' if usual else f':{port}'}"
@@ -153,4 +160,6 @@ def _network(key: str, value: object) -> Network:
     try:
         return ipaddress.ip_network(text)
     except ValueError:
-        raise Mistake(key, f"{shown(text)} is not a network such as 10.0.0.0/8 or 10.0.0.7") from None
+        raise ConfigValueError(
+            key, f"{shown(text)} is not a network such as 10.0.0.0/8 or 10.0.0.7"
+        ) from None

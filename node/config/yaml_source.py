@@ -23,7 +23,7 @@ T = TypeVar("T")
 P = ParamSpec("P")
 
 
-class Mistake(Exception):  # noqa: N818 - `load_config` turns it into its ConfigError
+class ConfigValueError(Exception):
     """A configuration error and its key ("" for the whole file)."""
 
     def __init__(self, key: str, text: str) -> None:
@@ -50,31 +50,31 @@ def read_document(path: Path) -> object:
         with path.open("rb") as file:
             data = file.read(MAX_FILE_BYTES + 1)
         if len(data) > MAX_FILE_BYTES:
-            raise Mistake("", f"larger than {MAX_FILE_BYTES} bytes")
+            raise ConfigValueError("", f"larger than {MAX_FILE_BYTES} bytes")
         loader = _Loader(data.decode("utf-8"))
         root = loader.get_single_node()
         if root is None:
-            raise Mistake("", "the file is empty")
+            raise ConfigValueError("", "the file is empty")
         _refuse_repeated_keys(root, "", set())
         return loader.construct_document(root)
     except OSError as error:
-        raise Mistake("", f"cannot be read: {error.strerror}: {path}") from None
+        raise ConfigValueError("", f"cannot be read: {error.strerror}: {path}") from None
     except UnicodeDecodeError as error:
-        raise Mistake("", f"not UTF-8 (byte {error.start})") from None
+        raise ConfigValueError("", f"not UTF-8 (byte {error.start})") from None
     except yaml.YAMLError as error:
-        raise Mistake("", _yaml_mistake(error)) from None
+        raise ConfigValueError("", _yaml_error(error)) from None
     # a date such as 2026-13-45; a file made of ten thousand brackets
     except (
         ValueError,
         RecursionError,
     ) as error:
-        raise Mistake("", f"not readable as YAML: {_one_line(str(error))}") from None
+        raise ConfigValueError("", f"not readable as YAML: {_one_line(str(error))}") from None
     finally:
         if loader is not None:
             loader.dispose()
 
 
-def _yaml_mistake(error: yaml.YAMLError) -> str:
+def _yaml_error(error: yaml.YAMLError) -> str:
     if not isinstance(error, yaml.MarkedYAMLError):
         return f"not readable as YAML: {_one_line(str(error))}"
     mark = error.problem_mark or error.context_mark
@@ -99,7 +99,9 @@ def _refuse_repeated_keys(node: yaml.Node, key: str, seen: set[int]) -> None:
             name = str(name_node.value) if isinstance(name_node, yaml.ScalarNode) else "?"
             inner = f"{key}.{name}" if key else name
             if name in names:
-                raise Mistake(inner, f"the key is given twice (line {name_node.start_mark.line + 1})")
+                raise ConfigValueError(
+                    inner, f"the key is given twice (line {name_node.start_mark.line + 1})"
+                )
             names.add(name)
             _refuse_repeated_keys(value_node, inner, seen)
 
@@ -112,7 +114,7 @@ def shown(value: object) -> str:
 def refuse_type(key: str, expected: str, value: object) -> NoReturn:
     """Say what was expected and what was found; quotes cure most of it."""
     if value is None:
-        raise Mistake(key, f"{expected} expected, but it is empty")
+        raise ConfigValueError(key, f"{expected} expected, but it is empty")
     kind = {dict: "a mapping", list: "a list", str: "a string", bool: "true or false", int: "a number"}.get(
         type(value)
     )
@@ -121,7 +123,9 @@ def refuse_type(key: str, expected: str, value: object) -> NoReturn:
         if expected.startswith("a string") and not isinstance(value, dict | list)
         else ""
     )
-    raise Mistake(key, f"{expected} expected, not {kind or type(value).__name__} ({shown(value)}){hint}")
+    raise ConfigValueError(
+        key, f"{expected} expected, not {kind or type(value).__name__} ({shown(value)}){hint}"
+    )
 
 
 def take_text(key: str, value: object, pattern: re.Pattern[str] | None = None, rule: str = "") -> str:
@@ -129,9 +133,11 @@ def take_text(key: str, value: object, pattern: re.Pattern[str] | None = None, r
     if not isinstance(value, str):
         refuse_type(key, "a string", value)
     if not value.strip() or len(value) > MAX_TEXT_CHARACTERS or not value.isprintable():
-        raise Mistake(key, f"1 to {MAX_TEXT_CHARACTERS} printable characters expected, not {shown(value)}")
+        raise ConfigValueError(
+            key, f"1 to {MAX_TEXT_CHARACTERS} printable characters expected, not {shown(value)}"
+        )
     if pattern is not None and pattern.fullmatch(value) is None:
-        raise Mistake(key, f"{shown(value)} is not allowed: {rule}")
+        raise ConfigValueError(key, f"{shown(value)} is not allowed: {rule}")
     return value
 
 
@@ -140,7 +146,7 @@ def take_whole(key: str, value: object, low: int, high: int) -> int:
     if not isinstance(value, int) or isinstance(value, bool):
         refuse_type(key, "a whole number", value)
     if not low <= value <= high:
-        raise Mistake(key, f"{shown(value)} is not between {low} and {high}")
+        raise ConfigValueError(key, f"{shown(value)} is not between {low} and {high}")
     return value
 
 
@@ -159,7 +165,7 @@ class Section:
             refuse_type(key, "a mapping", value)
         for name in value:
             if not isinstance(name, str):
-                raise Mistake(key, f"the key {shown(name)} is not a string; write it in quotes")
+                raise ConfigValueError(key, f"the key {shown(name)} is not a string; write it in quotes")
         self._key = key
         self._left: dict[str, Any] = dict(value)
         self._known: list[str] = []
@@ -173,7 +179,7 @@ class Section:
         self._known.append(name)
         if name not in self._left:
             self._refuse_unknown_like(name)
-            raise Mistake(self.key(name), "the key is missing")
+            raise ConfigValueError(self.key(name), "the key is missing")
         return self.key(name), self._left.pop(name)
 
     def optional(
@@ -193,9 +199,9 @@ class Section:
         for name in self._left:
             close = difflib.get_close_matches(name, self._known, n=1)
             hint = f"; did you mean {close[0]}?" if close else f"; known keys: {', '.join(self._known)}"
-            raise Mistake(self.key(_one_line(name)[:MAX_TEXT_CHARACTERS]), f"unknown key{hint}")
+            raise ConfigValueError(self.key(_one_line(name)[:MAX_TEXT_CHARACTERS]), f"unknown key{hint}")
 
     def _refuse_unknown_like(self, missing: str) -> None:
         """A mistyped key is both unknown and missing; "unknown" is the more useful error."""
         for name in difflib.get_close_matches(missing, self._left, n=1):
-            raise Mistake(self.key(_one_line(name)), f"unknown key; did you mean {missing}?")
+            raise ConfigValueError(self.key(_one_line(name)), f"unknown key; did you mean {missing}?")

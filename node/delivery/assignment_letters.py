@@ -67,7 +67,7 @@ _WORDS: dict[Language, _Words] = {
 }  # fmt: skip
 
 
-def assignment_letter(event: AssignmentChanged, state: State, language: Language) -> MailContent:
+def assignment_email(event: AssignmentChanged, state: State, language: Language) -> MailContent:
     """The mail about a change of a fixed desk."""
     words, desk = _WORDS[language], event.assignment
     space = state.spaces.by_id.get(desk.space_id)

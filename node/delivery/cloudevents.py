@@ -109,7 +109,7 @@ class Seen(Struct, frozen=True):
     data: Data
 
 
-class EventStory(Struct, frozen=True):
+class PublicEvent(Struct, frozen=True):
     """An event as published. `users` see it in full, as administrators do, and staff of all of `desks`; all others see
     `public`, or nothing.
 
@@ -126,23 +126,25 @@ class EventStory(Struct, frozen=True):
     desks: tuple[str, ...] = ()
 
 
-def story_of(event: Event) -> EventStory:
+def to_public_event(event: Event) -> PublicEvent:
     """The published form of an event."""
-    return _STORIES[type(event)](event)
+    return _PUBLIC_EVENTS[type(event)](event)
 
 
 def seen_by(
-    story: EventStory, user_id: str, *, administrator: bool = False, staff_of: tuple[str, ...] = ()
-) -> EventStory | Seen | None:
+    public_event: PublicEvent, user_id: str, *, administrator: bool = False, staff_of: tuple[str, ...] = ()
+) -> PublicEvent | Seen | None:
     """The part that a reader may see; the empty `user_id` is anybody."""
-    if administrator or (user_id and user_id in story.users):
-        return story
-    if staff_of and story.desks and all(each in staff_of for each in story.desks):
-        return story
-    return story.public
+    if administrator or (user_id and user_id in public_event.users):
+        return public_event
+    if staff_of and public_event.desks and all(each in staff_of for each in public_event.desks):
+        return public_event
+    return public_event.public
 
 
-def cloud_event(cluster: str, place: EventPosition, story: EventStory, seen: EventStory | Seen) -> Data:
+def cloud_event(
+    cluster: str, place: EventPosition, public_event: PublicEvent, seen: PublicEvent | Seen
+) -> Data:
     """The JSON format of CloudEvents 1.0, section 3, with the data inside."""
     return {
         "specversion": "1.0",
@@ -150,7 +152,7 @@ def cloud_event(cluster: str, place: EventPosition, story: EventStory, seen: Eve
         "source": f"/deskraft/{cluster}",
         "type": seen.type,
         "subject": seen.subject,
-        "time": instant(story.at_ms),
+        "time": instant(public_event.at_ms),
         "datacontenttype": "application/json",
         "data": seen.data,
     }
@@ -203,13 +205,13 @@ def seat_states(*states: Data) -> Seen:
     return Seen(SEAT_STATE, f"spaces/{last['space_id']}/seats/{last['seat_id']}", {"places": list(states)})
 
 
-def _booking_story(
+def _booking_event(
     what: str,
     event: Any,
     public: Seen | None = None,
     more: Data | None = None,
     spaces: tuple[str, ...] = (),
-) -> EventStory:
+) -> PublicEvent:
     booking: Booking = event.booking
     data = {
         "booking_id": booking.id,
@@ -218,7 +220,7 @@ def _booking_story(
         "status": booking.status,
         **(more or {}),
     }
-    return EventStory(
+    return PublicEvent(
         type=f"deskraft.booking.{what}",
         subject=f"bookings/{booking.id}",
         at_ms=event.at_ms,
@@ -234,17 +236,17 @@ def _owners(user_id: str) -> tuple[str, ...]:
     return () if user_id in NOBODY else (user_id,)
 
 
-def _booked(event: SeatBooked) -> EventStory:
+def _booked(event: SeatBooked) -> PublicEvent:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
-    return _booking_story("confirmed", event, seat_states(_state_of(event.booking, "taken")), more)
+    return _booking_event("confirmed", event, seat_states(_state_of(event.booking, "taken")), more)
 
 
-def _cancelled(event: BookingCancelled) -> EventStory:
+def _cancelled(event: BookingCancelled) -> PublicEvent:
     more = {"by_user_id": event.by_user_id, "reason": event.reason}
-    return _booking_story("cancelled", event, seat_states(*_freed(*event.freed, event.booking)), more)
+    return _booking_event("cancelled", event, seat_states(*_freed(*event.freed, event.booking)), more)
 
 
-def _moved(event: BookingMoved) -> EventStory:
+def _moved(event: BookingMoved) -> PublicEvent:
     before = event.before
     held = [_state_of(each, "taken") for each in (event.approved, event.booking) if each is not None]
     public = seat_states(*_freed(*event.freed, before), *held)
@@ -252,53 +254,53 @@ def _moved(event: BookingMoved) -> EventStory:
     more: Data = {"before": _place_of(before), "by_user_id": event.by_user_id or None}
     if event.cause:
         more |= {"cause": event.cause, "reason": event.reason}
-    return _booking_story("moved", event, public, more, spaces)
+    return _booking_event("moved", event, public, more, spaces)
 
 
-def _affected(event: BookingAffected) -> EventStory:
-    return _booking_story("affected", event, more={"reason": event.reason})
+def _affected(event: BookingAffected) -> PublicEvent:
+    return _booking_event("affected", event, more={"reason": event.reason})
 
 
-def _checked_in(event: BookingCheckedIn) -> EventStory:
-    return _booking_story("checked-in", event, more={"by_user_id": event.by_user_id})
+def _checked_in(event: BookingCheckedIn) -> PublicEvent:
+    return _booking_event("checked-in", event, more={"by_user_id": event.by_user_id})
 
 
-def _noted(event: BookingNoted) -> EventStory:
-    return _booking_story("noted", event, more={"by_user_id": event.by_user_id})
+def _noted(event: BookingNoted) -> PublicEvent:
+    return _booking_event("noted", event, more={"by_user_id": event.by_user_id})
 
 
-def _released(event: BookingReleased) -> EventStory:
-    return _booking_story("released", event, seat_states(*_freed(*event.freed, event.booking)))
+def _released(event: BookingReleased) -> PublicEvent:
+    return _booking_event("released", event, seat_states(*_freed(*event.freed, event.booking)))
 
 
-def _requested(event: BookingRequested) -> EventStory:
+def _requested(event: BookingRequested) -> PublicEvent:
     more = {"by_user_id": event.by_user_id or event.booking.user_id}
-    return _booking_story("requested", event, seat_states(_state_of(event.booking, "taken")), more)
+    return _booking_event("requested", event, seat_states(_state_of(event.booking, "taken")), more)
 
 
-def _approved(event: BookingApproved) -> EventStory:
+def _approved(event: BookingApproved) -> PublicEvent:
     public = seat_states(*_freed(*event.freed)) if event.freed else None
-    return _booking_story("approved", event, public, {"by_user_id": event.by_user_id})
+    return _booking_event("approved", event, public, {"by_user_id": event.by_user_id})
 
 
-def _declined(event: BookingDeclined) -> EventStory:
+def _declined(event: BookingDeclined) -> PublicEvent:
     more = {"by_user_id": event.by_user_id or None, "reason": event.reason}
-    return _booking_story("declined", event, seat_states(_state_of(event.booking, "free")), more)
+    return _booking_event("declined", event, seat_states(_state_of(event.booking, "free")), more)
 
 
-def _reminded(event: BookingReminded) -> EventStory:
-    return _booking_story("reminder", event)
+def _reminded(event: BookingReminded) -> PublicEvent:
+    return _booking_event("reminder", event)
 
 
-def _erased_bookings(event: BookingsErased) -> EventStory:
+def _erased_bookings(event: BookingsErased) -> PublicEvent:
     data = {"booking_ids": list(event.booking_ids)}
-    return EventStory("deskraft.booking.erased", "bookings", event.at_ms, data)
+    return PublicEvent("deskraft.booking.erased", "bookings", event.at_ms, data)
 
 
 # --- waiting --------------------------------------------------------------------------------------------------
 
 
-def _waiting_story(what: str, waiter: WaitlistEntry, at_ms: int, more: Data | None = None) -> EventStory:
+def _waitlist_event(what: str, waiter: WaitlistEntry, at_ms: int, more: Data | None = None) -> PublicEvent:
     want = waiter.want
     data = {
         "waiter_id": waiter.id,
@@ -310,25 +312,25 @@ def _waiting_story(what: str, waiter: WaitlistEntry, at_ms: int, more: Data | No
         **(more or {}),
     }
     users = _owners(waiter.user_id)
-    return EventStory(
+    return PublicEvent(
         f"deskraft.waitlist.{what}", f"waitlist/{waiter.id}", at_ms, data, users, (want.space_id,)
     )
 
 
-def _joined(event: WaitingBegun) -> EventStory:
-    return _waiting_story("joined", event.waiter, event.at_ms)
+def _joined(event: WaitingBegun) -> PublicEvent:
+    return _waitlist_event("joined", event.waiter, event.at_ms)
 
 
-def _promoted(event: WaiterPromoted) -> EventStory:
+def _promoted(event: WaiterPromoted) -> PublicEvent:
     got = {"booking_id": event.booking.id, "seat_id": event.booking.seat_id}
-    return _waiting_story("promoted", event.waiter, event.at_ms, got)
+    return _waitlist_event("promoted", event.waiter, event.at_ms, got)
 
 
-def _stopped_waiting(event: WaitingEnded) -> EventStory:
-    return _waiting_story(event.reason, event.waiter, event.at_ms)
+def _stopped_waiting(event: WaitingEnded) -> PublicEvent:
+    return _waitlist_event(event.reason, event.waiter, event.at_ms)
 
 
-def _assignment_changed(event: AssignmentChanged) -> EventStory:
+def _assignment_changed(event: AssignmentChanged) -> PublicEvent:
     """Others learn only that the seat's availability has changed."""
     row = event.assignment
     place = {"space_id": row.space_id, "seat_id": row.seat_id}
@@ -345,7 +347,7 @@ def _assignment_changed(event: AssignmentChanged) -> EventStory:
         data |= {"first": date.fromordinal(first).isoformat(), "last": date.fromordinal(last).isoformat()}
     public = Seen("deskraft.seat.availability-changed", f"spaces/{row.space_id}/seats/{row.seat_id}", place)
     name, spaces = f"deskraft.assignment.{event.what}", (row.space_id,)
-    return EventStory(
+    return PublicEvent(
         name, f"assignments/{row.id}", event.at_ms, data, _owners(row.user_id), spaces, public, spaces
     )
 
@@ -353,12 +355,12 @@ def _assignment_changed(event: AssignmentChanged) -> EventStory:
 # --- spaces ---------------------------------------------------------------------------------------------------
 
 
-def _public_story(
+def _event_for_everyone(
     what: str, subject: str, at_ms: int, data: Data, by_user_id: str | None = None
-) -> EventStory:
+) -> PublicEvent:
     full = data if by_user_id is None else {**data, "by_user_id": by_user_id}
     name = f"deskraft.{what}"
-    return EventStory(name, subject, at_ms, full, (), (data["space_id"],), Seen(name, subject, data))
+    return PublicEvent(name, subject, at_ms, full, (), (data["space_id"],), Seen(name, subject, data))
 
 
 def _clock(minutes: int) -> str:
@@ -378,35 +380,41 @@ def _space_data(space: Space) -> Data:
     }
 
 
-def _space_created(event: SpaceCreated) -> EventStory:
+def _space_created(event: SpaceCreated) -> PublicEvent:
     space = event.space
-    return _public_story("space.created", f"spaces/{space.id}", event.at_ms, _space_data(space))
+    return _event_for_everyone("space.created", f"spaces/{space.id}", event.at_ms, _space_data(space))
 
 
-def _space_revised(event: SpaceRevised) -> EventStory:
+def _space_revised(event: SpaceRevised) -> PublicEvent:
     data = {**_space_data(event.space), "retired": event.rules.retired}
-    return _public_story("space.revised", f"spaces/{event.space.id}", event.at_ms, data, event.by_user_id)
+    return _event_for_everyone(
+        "space.revised", f"spaces/{event.space.id}", event.at_ms, data, event.by_user_id
+    )
 
 
-def _space_deleted(event: SpaceDeleted) -> EventStory:
+def _space_deleted(event: SpaceDeleted) -> PublicEvent:
     data = {"space_id": event.space_id}
-    return _public_story("space.deleted", f"spaces/{event.space_id}", event.at_ms, data, event.by_user_id)
+    return _event_for_everyone(
+        "space.deleted", f"spaces/{event.space_id}", event.at_ms, data, event.by_user_id
+    )
 
 
-def _seat_deleted(event: SeatDeleted) -> EventStory:
+def _seat_deleted(event: SeatDeleted) -> PublicEvent:
     place = {"space_id": event.space_id, "seat_id": event.seat_id}
     data = {**place, "zone": event.zone or None, "revision": event.revision}
     subject = f"spaces/{event.space_id}/seats/{event.seat_id}"
-    return _public_story("seat.deleted", subject, event.at_ms, data, event.by_user_id)
+    return _event_for_everyone("seat.deleted", subject, event.at_ms, data, event.by_user_id)
 
 
-def _check_in_set(event: CheckInSet) -> EventStory:
+def _check_in_set(event: CheckInSet) -> PublicEvent:
     rule = event.rule
     data = {"space_id": rule.space_id, "grace_minutes": rule.grace_minutes}
-    return _public_story("space.check-in-set", f"spaces/{rule.space_id}", event.at_ms, data, event.by_user_id)
+    return _event_for_everyone(
+        "space.check-in-set", f"spaces/{rule.space_id}", event.at_ms, data, event.by_user_id
+    )
 
 
-def _seat_revised(event: SeatRevised) -> EventStory:
+def _seat_revised(event: SeatRevised) -> PublicEvent:
     details = event.details
     data = {
         "space_id": details.space_id,
@@ -420,16 +428,16 @@ def _seat_revised(event: SeatRevised) -> EventStory:
         "revision": event.revision,
     }
     subject = f"spaces/{details.space_id}/seats/{details.seat_id}"
-    return _public_story("seat.revised", subject, event.at_ms, data, event.by_user_id)
+    return _event_for_everyone("seat.revised", subject, event.at_ms, data, event.by_user_id)
 
 
-def _picture_changed(event: PictureChanged) -> EventStory:
+def _picture_changed(event: PictureChanged) -> PublicEvent:
     data = {"space_id": event.space_id, "floor": event.floor or None, "revision": event.revision or None}
     subject = f"spaces/{event.space_id}"
-    return _public_story("space.picture-changed", subject, event.at_ms, data, event.by_user_id)
+    return _event_for_everyone("space.picture-changed", subject, event.at_ms, data, event.by_user_id)
 
 
-def _kiosk_story(what: str, event: KioskAdded | KioskRemoved) -> EventStory:
+def _kiosk_event(what: str, event: KioskAdded | KioskRemoved) -> PublicEvent:
     """For the staff of the space. Everybody learns that there was a change, so a screen that was taken away goes dark at once."""
     data = {
         "kiosk_id": event.kiosk_id,
@@ -439,36 +447,36 @@ def _kiosk_story(what: str, event: KioskAdded | KioskRemoved) -> EventStory:
     }
     name, subject, space = f"deskraft.kiosk.{what}", f"spaces/{event.space_id}", (event.space_id,)
     public = Seen(name, subject, {"space_id": event.space_id})
-    return EventStory(name, subject, event.at_ms, data, spaces=space, public=public, desks=space)
+    return PublicEvent(name, subject, event.at_ms, data, spaces=space, public=public, desks=space)
 
 
 # --- people ---------------------------------------------------------------------------------------------------
 
 
-def _user_story(what: str, event: Any, *fields: str, owner: bool = True) -> EventStory:
+def _user_event(what: str, event: Any, *fields: str, owner: bool = True) -> PublicEvent:
     domain = {field: getattr(event, field) for field in fields}
     data = {
         "user_id": event.user_id,
         **{k: list(v) if isinstance(v, tuple) else v for k, v in domain.items()},
     }
     users = _owners(event.user_id) if owner else ()
-    return EventStory(f"deskraft.user.{what}", f"users/{event.user_id}", event.at_ms, data, users)
+    return PublicEvent(f"deskraft.user.{what}", f"users/{event.user_id}", event.at_ms, data, users)
 
 
-def _token_acted(event: TokenActed) -> EventStory:
-    story = _user_story("token-acted", event, "token_id")
-    story.data["first_event_id"] = place_text((event.index, event.first))
-    story.data["last_event_id"] = place_text((event.index, event.last))
-    return story
+def _token_acted(event: TokenActed) -> PublicEvent:
+    public_event = _user_event("token-acted", event, "token_id")
+    public_event.data["first_event_id"] = place_text((event.index, event.first))
+    public_event.data["last_event_id"] = place_text((event.index, event.last))
+    return public_event
 
 
-def _group_set(event: GroupSet) -> EventStory:
+def _group_set(event: GroupSet) -> PublicEvent:
     group = event.group
     data = {"group_id": group.id, "name": group.name, "by_user_id": event.by_user_id}
-    return EventStory("deskraft.group.set", f"groups/{group.id}", event.at_ms, data)
+    return PublicEvent("deskraft.group.set", f"groups/{group.id}", event.at_ms, data)
 
 
-def _passes_changed(event: PassesChanged) -> EventStory:
+def _passes_changed(event: PassesChanged) -> PublicEvent:
     data = {
         "user_id": event.user_id or None,
         "group_id": event.group_id or None,
@@ -479,68 +487,68 @@ def _passes_changed(event: PassesChanged) -> EventStory:
         "by_user_id": event.by_user_id,
     }
     subject = f"groups/{event.group_id}" if event.group_id else f"users/{event.user_id}"
-    return EventStory(
+    return PublicEvent(
         "deskraft.passes.changed", subject, event.at_ms, data, _owners(event.user_id) if event.user_id else ()
     )
 
 
-def _group_removed(event: GroupRemoved) -> EventStory:
+def _group_removed(event: GroupRemoved) -> PublicEvent:
     data = {"group_id": event.group_id, "by_user_id": event.by_user_id}
-    return EventStory("deskraft.group.removed", f"groups/{event.group_id}", event.at_ms, data)
+    return PublicEvent("deskraft.group.removed", f"groups/{event.group_id}", event.at_ms, data)
 
 
-def _invited(event: Invited) -> EventStory:
+def _invited(event: Invited) -> PublicEvent:
     data = {"invitation_id": event.invitation_id, "by_user_id": event.by_user_id or None}
-    return EventStory("deskraft.invitation.made", f"invitations/{event.invitation_id}", event.at_ms, data)
+    return PublicEvent("deskraft.invitation.made", f"invitations/{event.invitation_id}", event.at_ms, data)
 
 
-def _reset_asked(event: ResetAsked) -> EventStory:
+def _reset_asked(event: ResetAsked) -> PublicEvent:
     """Without a user when nobody has the login that was given."""
     who = event.user_id or None
     users = (who,) if who else ()
-    return EventStory(
+    return PublicEvent(
         "deskraft.user.reset-asked", f"users/{who or 'nobody'}", event.at_ms, {"user_id": who}, users
     )
 
 
-def _session_story(what: str, session: Session, at_ms: int) -> EventStory:
+def _session_event(what: str, session: Session, at_ms: int) -> PublicEvent:
     data = {
         "user_id": session.user_id,
         "opened_at": instant(session.created_at_ms),
         "expires_at": instant(session.expires_at_ms),
     }
     users = _owners(session.user_id)
-    return EventStory(f"deskraft.session.{what}", f"users/{session.user_id}", at_ms, data, users)
+    return PublicEvent(f"deskraft.session.{what}", f"users/{session.user_id}", at_ms, data, users)
 
 
-def _session_ended(event: SessionEnded) -> EventStory:
+def _session_ended(event: SessionEnded) -> PublicEvent:
     data = {"user_id": event.user_id, "reason": event.reason}
     users = _owners(event.user_id)
-    return EventStory("deskraft.session.ended", f"users/{event.user_id}", event.at_ms, data, users)
+    return PublicEvent("deskraft.session.ended", f"users/{event.user_id}", event.at_ms, data, users)
 
 
-def _notifications_set(event: NotificationsSet) -> EventStory:
-    return _user_story("notifications-set", event)
+def _notifications_set(event: NotificationsSet) -> PublicEvent:
+    return _user_event("notifications-set", event)
 
 
-def _mail_text_set(event: MailTextSet) -> EventStory:
+def _mail_text_set(event: MailTextSet) -> PublicEvent:
     data = {
         "space_id": event.space_id or None,
         "language": event.language,
         "kind": event.kind,
         "by_user_id": event.by_user_id,
     }
-    return EventStory("deskraft.mail-text.set", "mail-texts", event.at_ms, data)
+    return PublicEvent("deskraft.mail-text.set", "mail-texts", event.at_ms, data)
 
 
-def _report_due(event: ReportDue) -> EventStory:
+def _report_due(event: ReportDue) -> PublicEvent:
     data = {"user_id": event.user_id, "month": f"{event.month // 12:04}-{event.month % 12 + 1:02}"}
-    return EventStory(
+    return PublicEvent(
         "deskraft.user.report-due", f"users/{event.user_id}", event.at_ms, data, _owners(event.user_id)
     )
 
 
-def _colleague_booked(event: ColleagueBooked) -> EventStory:
+def _colleague_booked(event: ColleagueBooked) -> PublicEvent:
     """For the notified user only. It names no booking, which is private to the colleague."""
     data = {
         "user_id": event.user_id,
@@ -549,62 +557,62 @@ def _colleague_booked(event: ColleagueBooked) -> EventStory:
         "others": event.others,
     }
     name, users = "deskraft.user.colleague-booked", _owners(event.user_id)
-    return EventStory(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
+    return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.booking.space_id,))
 
 
-def _attendee_notified(event: AttendeeNotified) -> EventStory:
+def _attendee_notified(event: AttendeeNotified) -> PublicEvent:
     """For that attendee only; a guest has no `user_id`. It shares the booking's subject, so its mails keep their order."""
     data = {**_attendance(event), "notice": event.notice}
     users, spaces = _owners(event.user_id) if event.user_id else (), (event.booking.space_id,)
-    return EventStory(
+    return PublicEvent(
         "deskraft.meeting.notified", f"bookings/{event.booking.id}", event.at_ms, data, users, spaces
     )
 
 
-def _attendee_declined(event: AttendeeDeclined) -> EventStory:
+def _attendee_declined(event: AttendeeDeclined) -> PublicEvent:
     """For the organiser, whom `user_id` names; a guest has no `attendee_id`."""
     organiser_id = None if event.booking.user_id in NOBODY else event.booking.user_id
     data = {**_attendance(event), "user_id": organiser_id, "attendee_id": event.user_id or None}
     users, spaces = _owners(event.booking.user_id), (event.booking.space_id,)
     subject = f"bookings/{event.booking.id}"
-    return EventStory("deskraft.meeting.declined", subject, event.at_ms, data, users, spaces)
+    return PublicEvent("deskraft.meeting.declined", subject, event.at_ms, data, users, spaces)
 
 
 def _attendance(event: AttendeeNotified | AttendeeDeclined) -> Data:
     return {"booking_id": event.booking.id, "user_id": event.user_id or None, **_place_of(event.booking)}
 
 
-def _requests_waiting(event: RequestsWaiting) -> EventStory:
+def _requests_waiting(event: RequestsWaiting) -> PublicEvent:
     data = {"user_id": event.user_id, "space_id": event.space_id, "waiting": event.waiting}
     name, users = "deskraft.user.requests-waiting", _owners(event.user_id)
-    return EventStory(name, f"users/{event.user_id}", event.at_ms, data, users, (event.space_id,))
+    return PublicEvent(name, f"users/{event.user_id}", event.at_ms, data, users, (event.space_id,))
 
 
-def _address_confirmed(event: AddressConfirmed) -> EventStory:
-    return _user_story("address-confirmed", event)
+def _address_confirmed(event: AddressConfirmed) -> PublicEvent:
+    return _user_event("address-confirmed", event)
 
 
 # --- the cluster ----------------------------------------------------------------------------------------------
 
 
-def _born(event: ClusterBorn) -> EventStory:
-    return EventStory("deskraft.cluster.born", "cluster", event.at_ms, {"admin_id": event.admin_id})
+def _cluster_bootstrapped(event: ClusterBorn) -> PublicEvent:
+    return PublicEvent("deskraft.cluster.born", "cluster", event.at_ms, {"admin_id": event.admin_id})
 
 
-def _sink_changed(event: SinkChanged) -> EventStory:
+def _sink_changed(event: SinkChanged) -> PublicEvent:
     data = {"sink_id": event.sink_id, "by_user_id": event.by_user_id or None}
-    return EventStory(f"deskraft.sink.{event.what}", f"sinks/{event.sink_id}", event.at_ms, data)
+    return PublicEvent(f"deskraft.sink.{event.what}", f"sinks/{event.sink_id}", event.at_ms, data)
 
 
-def _log_ins_failed(event: LogInsFailed) -> EventStory:
-    return EventStory("deskraft.audit.log-ins-failed", "audit", event.at_ms, {"keys": event.keys})
+def _log_ins_failed(event: LogInsFailed) -> PublicEvent:
+    return PublicEvent("deskraft.audit.log-ins-failed", "audit", event.at_ms, {"keys": event.keys})
 
 
-def _act_noted(event: ActNoted) -> EventStory:
-    return EventStory("deskraft.audit.act-noted", "audit", event.at_ms, {"what": event.what})
+def _act_noted(event: ActNoted) -> PublicEvent:
+    return PublicEvent("deskraft.audit.act-noted", "audit", event.at_ms, {"what": event.what})
 
 
-_STORIES: dict[type, Callable[[Any], EventStory]] = {
+_PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     SeatBooked: _booked,
     BookingMoved: _moved,
     BookingCancelled: _cancelled,
@@ -627,38 +635,38 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     SeatRevised: _seat_revised,
     SeatDeleted: _seat_deleted,
     SpaceDeleted: _space_deleted,
-    UserRegistered: lambda event: _user_story("registered", event, "role"),
-    PasswordRehashed: lambda event: _user_story("password-rehashed", event, owner=False),
-    PasswordChanged: lambda event: _user_story("password-changed", event),
-    PasswordReset: lambda event: _user_story("password-reset", event, "by_user_id"),
-    UserBlocked: lambda event: _user_story("blocked", event, "by_user_id"),
-    UserUnblocked: lambda event: _user_story("unblocked", event, "by_user_id"),
-    RoleChanged: lambda event: _user_story("role-changed", event, "role", "by_user_id"),
-    StaffChanged: lambda event: _user_story("staff-changed", event, "staff_of", "by_user_id"),
-    GroupsChanged: lambda event: _user_story("groups-changed", event, "groups", "by_user_id"),
-    LimitsChanged: lambda event: _user_story("limits-changed", event, "by_user_id"),
-    ChoicesChanged: lambda event: _user_story("choices-changed", event),
+    UserRegistered: lambda event: _user_event("registered", event, "role"),
+    PasswordRehashed: lambda event: _user_event("password-rehashed", event, owner=False),
+    PasswordChanged: lambda event: _user_event("password-changed", event),
+    PasswordReset: lambda event: _user_event("password-reset", event, "by_user_id"),
+    UserBlocked: lambda event: _user_event("blocked", event, "by_user_id"),
+    UserUnblocked: lambda event: _user_event("unblocked", event, "by_user_id"),
+    RoleChanged: lambda event: _user_event("role-changed", event, "role", "by_user_id"),
+    StaffChanged: lambda event: _user_event("staff-changed", event, "staff_of", "by_user_id"),
+    GroupsChanged: lambda event: _user_event("groups-changed", event, "groups", "by_user_id"),
+    LimitsChanged: lambda event: _user_event("limits-changed", event, "by_user_id"),
+    ChoicesChanged: lambda event: _user_event("choices-changed", event),
     GroupSet: _group_set,
     Invited: _invited,
     PassesChanged: _passes_changed,
     GroupRemoved: _group_removed,
-    AccountErased: lambda event: _user_story("erased", event),
-    AccountLapsing: lambda event: _user_story("lapsing", event),
-    FactorsChanged: lambda event: _user_story("factors-changed", event, "what", "by_user_id"),
-    FactorChecked: lambda event: _user_story("factor-checked", event, "method", "accepted"),
-    CodesThrottled: lambda event: _user_story("codes-throttled", event),
+    AccountErased: lambda event: _user_event("erased", event),
+    AccountLapsing: lambda event: _user_event("lapsing", event),
+    FactorsChanged: lambda event: _user_event("factors-changed", event, "what", "by_user_id"),
+    FactorChecked: lambda event: _user_event("factor-checked", event, "method", "accepted"),
+    CodesThrottled: lambda event: _user_event("codes-throttled", event),
     ResetAsked: _reset_asked,
-    AddressReplaced: lambda event: _user_story("address-replaced", event),
-    TokenMade: lambda event: _user_story("token-made", event, "token_id"),
-    TokenRevoked: lambda event: _user_story("token-revoked", event, "token_id"),
+    AddressReplaced: lambda event: _user_event("address-replaced", event),
+    TokenMade: lambda event: _user_event("token-made", event, "token_id"),
+    TokenRevoked: lambda event: _user_event("token-revoked", event, "token_id"),
     TokenActed: _token_acted,
-    CalendarOpened: lambda event: _user_story("calendar-opened", event),
-    CalendarClosed: lambda event: _user_story("calendar-closed", event),
-    KioskAdded: lambda event: _kiosk_story("added", event),
-    KioskRemoved: lambda event: _kiosk_story("removed", event),
+    CalendarOpened: lambda event: _user_event("calendar-opened", event),
+    CalendarClosed: lambda event: _user_event("calendar-closed", event),
+    KioskAdded: lambda event: _kiosk_event("added", event),
+    KioskRemoved: lambda event: _kiosk_event("removed", event),
     PictureChanged: _picture_changed,
-    SessionOpened: lambda event: _session_story("opened", event.session, event.at_ms),
-    SessionRotated: lambda event: _session_story("rotated", event.session, event.at_ms),
+    SessionOpened: lambda event: _session_event("opened", event.session, event.at_ms),
+    SessionRotated: lambda event: _session_event("rotated", event.session, event.at_ms),
     SessionEnded: _session_ended,
     NotificationsSet: _notifications_set,
     AddressConfirmed: _address_confirmed,
@@ -669,8 +677,8 @@ _STORIES: dict[type, Callable[[Any], EventStory]] = {
     AttendeeDeclined: _attendee_declined,
     RequestsWaiting: _requests_waiting,
     SinkChanged: _sink_changed,
-    ClusterBorn: _born,
-    SecurityNoted: lambda it: EventStory(
+    ClusterBorn: _cluster_bootstrapped,
+    SecurityNoted: lambda it: PublicEvent(
         "deskraft.audit.security-noted", "audit", it.at_ms, {"what": it.what}
     ),
     LogInsFailed: _log_ins_failed,

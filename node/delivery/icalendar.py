@@ -109,13 +109,13 @@ def folded(line: str) -> bytes:
     """One content line with its break; cut between characters where it is too long."""
     if len(whole := line.encode()) <= MAX_LINE_OCTETS:
         return whole + b"\r\n"
-    pieces: list[bytes] = []
-    piece = b""
+    chunks: list[bytes] = []
+    chunk = b""
     for each in line:
         octets = each.encode()
-        if len(piece) + len(octets) > MAX_LINE_OCTETS:
-            pieces.append(piece)
-            piece = b" "
-        piece += octets
-    pieces.append(piece)
-    return b"\r\n".join(pieces) + b"\r\n"
+        if len(chunk) + len(octets) > MAX_LINE_OCTETS:
+            chunks.append(chunk)
+            chunk = b" "
+        chunk += octets
+    chunks.append(chunk)
+    return b"\r\n".join(chunks) + b"\r\n"

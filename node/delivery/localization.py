@@ -38,9 +38,9 @@ def length(language: Language, minutes: int) -> str:
 
 def from_now(language: Language, minutes: int) -> str:
     """When something will be: `in 21 minutes`, `через 21 минуту`."""
-    said = length(language, minutes)
+    text = length(language, minutes)
     # "Через" asks for the accusative, and of these words only the minute has one of its own.
-    return f"in {said}" if language == "en" else f"через {said}".replace("минута", "минуту")
+    return f"in {text}" if language == "en" else f"через {text}".replace("минута", "минуту")
 
 
 def when(language: Language, booking: Booking, zone_name: str) -> str:
@@ -59,11 +59,11 @@ def span(language: Language, start_ms: int, end_ms: int, zone_name: str) -> str:
     if not one_offset:
         first, last, dash = f"{first} {_offset(start)}", f"{last} {_offset(end)}", " – "
     if start.date() == end.date():
-        said = f"{_day(language, start)}, {first}{dash}{last}"
+        text = f"{_day(language, start)}, {first}{dash}{last}"
     else:
-        said = f"{_day(language, start)}, {first} – {_day(language, end)}, {last}"
+        text = f"{_day(language, start)}, {first} – {_day(language, end)}, {last}"
     city = get_timezone_location(_zone(zone_name), locale=language, return_city=True)
-    return f"{said} ({city}, {_offset(start)})" if one_offset else f"{said} ({city})"
+    return f"{text} ({city}, {_offset(start)})" if one_offset else f"{text} ({city})"
 
 
 def when_short(language: Language, booking: Booking, zone_name: str) -> str:

@@ -223,27 +223,27 @@ def about(event: Event, state: State, language: Language) -> MailContent | None:
         case SeatBooked(booking=booking, by_user_id=by):
             ways = words.confirmed[1], words.confirmed_by_deputy, words.confirmed_for_you
             opening = _by_whom(state, by or booking.user_id, booking, *ways)
-            return _letter(state, language, booking, "confirmed", words.confirmed[0], opening)
+            return _email(state, language, booking, "confirmed", words.confirmed[0], opening)
         case BookingRequested(booking=booking):
-            return _letter(state, language, booking, "requested", *words.requested)
+            return _email(state, language, booking, "requested", *words.requested)
         case BookingApproved(booking=booking):
-            return _letter(state, language, booking, "approved", *words.approved)
+            return _email(state, language, booking, "approved", *words.approved)
         case BookingDeclined(booking=booking, by_user_id=by, reason=reason):
             subject, opening = words.declined
             opening = opening if by else words.lapsed
-            return _letter(state, language, booking, "declined", subject, opening, reason=reason)
+            return _email(state, language, booking, "declined", subject, opening, reason=reason)
         case WaiterPromoted(booking=booking):
             if booking.status == "requested":
                 opening = f"{words.turn} {words.waits}"
-                return _letter(state, language, booking, "requested", words.requested[0], opening)
-            return _letter(state, language, booking, "promoted", *words.promoted)
+                return _email(state, language, booking, "requested", words.requested[0], opening)
+            return _email(state, language, booking, "promoted", *words.promoted)
         case BookingMoved(booking=booking, before=before, cause="ended"):
             struck = _facts(state, language, before)[:2]
-            return _letter(state, language, booking, "moved", *words.ended, struck=struck)
+            return _email(state, language, booking, "moved", *words.ended, struck=struck)
         case BookingMoved(booking=booking, by_user_id=by, cause="declined", reason=reason):
             subject, opening = words.change_declined
             opening = opening if by else words.change_lapsed
-            return _letter(state, language, booking, "moved", subject, opening, reason=reason)
+            return _email(state, language, booking, "moved", subject, opening, reason=reason)
         case BookingMoved(booking=booking, before=before, by_user_id=by, approved=approved):
             ways = words.moved[1], words.moved_by_deputy, words.moved_for_you
             opening = _by_whom(state, by, booking, *ways)
@@ -251,17 +251,17 @@ def about(event: Event, state: State, language: Language) -> MailContent | None:
             waits = (
                 (words.change_waits if approved else words.waits,) if booking.status == "requested" else ()
             )
-            return _letter(
+            return _email(
                 state, language, booking, "moved", words.moved[0], opening, struck=struck, remarks=waits
             )
         case BookingCancelled(booking=booking, by_user_id=by, reason=reason):
             ways = words.cancelled[1], words.cancelled_by_deputy, words.cancelled_for_you
             opening = _by_whom(state, by, booking, *ways)
-            return _letter(state, language, booking, "cancelled", words.cancelled[0], opening, reason=reason)
+            return _email(state, language, booking, "cancelled", words.cancelled[0], opening, reason=reason)
         case BookingReleased(booking=booking):
-            return _letter(state, language, booking, "released", *words.released)
+            return _email(state, language, booking, "released", *words.released)
         case BookingAffected(booking=booking, reason=reason):
-            return _letter(
+            return _email(
                 state,
                 language,
                 booking,
@@ -325,7 +325,7 @@ def reminding(booking: Booking, state: State, language: Language, now_ms: int) -
     subject, opening = words.reminder
     minutes = -(-(start_ms - now_ms) // 60_000)
     opening = opening.format(in_time=localization.from_now(language, minutes)) if minutes > 0 else words.begun
-    return _letter(state, language, booking, "reminder", subject, opening)
+    return _email(state, language, booking, "reminder", subject, opening)
 
 
 def _check_in_remark(state: State, language: Language, booking: Booking) -> tuple[str, ...]:
@@ -355,23 +355,23 @@ def sample(state: State, space: Space, text: MailText, now_ms: int) -> MailConte
     )  # fmt: skip
     subject, opening = getattr(_WORDS[text.language], text.kind)
     opening = _in_an_hour(text.language, text.kind, opening)
-    return _letter(state, text.language, booking, text.kind, subject, opening, own=text)
+    return _email(state, text.language, booking, text.kind, subject, opening, own=text)
 
 
 def _in_an_hour(language: Language, kind: TextKind, opening: str) -> str:
     return opening.format(in_time=localization.from_now(language, 60)) if kind == "reminder" else opening
 
 
-def with_footer(letter: MailContent, cluster: str, page_url: str) -> MailContent:
+def with_footer(email: MailContent, cluster: str, page_url: str) -> MailContent:
     """The letter with its footer appended."""
-    words = _WORDS[letter.language]
-    if letter.code:
-        return letter  # its reader has asked for nothing yet
+    words = _WORDS[email.language]
+    if email.code:
+        return email  # its reader has asked for nothing yet
     page = Fact(words.page, page_url) if page_url else None
-    return replace(letter, page=page, footer=words.footer.format(cluster=cluster))
+    return replace(email, page=page, footer=words.footer.format(cluster=cluster))
 
 
-def _letter(
+def _email(
     state: State,
     language: Language,
     booking: Booking,

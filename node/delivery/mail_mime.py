@@ -71,7 +71,7 @@ class CalendarPart:
 
 
 def mail_of(
-    letter: MailContent,
+    email: MailContent,
     sender: Sender,
     recipient: str,
     event_name: str,
@@ -94,8 +94,8 @@ def mail_of(
         message["References"] = _message_id(thread, sender)  # mail programs show what has one together
     message["Auto-Submitted"] = "auto-generated"
     message["X-Auto-Response-Suppress"] = "All"  # Exchange, which does not look at the header of the standard
-    message.set_content(plain_of(letter))
-    message.add_alternative(html_of(letter), subtype="html")
+    message.set_content(plain_of(email))
+    message.add_alternative(html_of(email), subtype="html")
     if calendar is not None:
         data = calendar_of(calendar, sender, recipient)
         message.add_alternative(
@@ -105,23 +105,23 @@ def mail_of(
     if series:
         data = _calendar("PUBLISH", series, sender)
         message.add_attachment(data, maintype="application", subtype="ics", filename="series.ics")
-    message["Content-Language"] = letter.language  # set at last: it would have gone into the first part
+    message["Content-Language"] = email.language  # set at last: it would have gone into the first part
     phrase = sender.address.display_name
     shown = (
         f"{_encoded('From', phrase)} <{sender.addr_spec}>" if _needs_encoding(phrase) else str(sender.address)
     )
-    head = f"From: {shown}\r\nSubject: {_encoded('Subject', letter.subject)}\r\n"
-    return (head + _unsubscribe(letter)).encode("ascii") + message.as_bytes()
+    head = f"From: {shown}\r\nSubject: {_encoded('Subject', email.subject)}\r\n"
+    return (head + _unsubscribe(email)).encode("ascii") + message.as_bytes()
 
 
-def _unsubscribe(letter: MailContent) -> str:
+def _unsubscribe(email: MailContent) -> str:
     """The headers by which mail programs offer to be rid of such mails. Written here, as `EmailMessage` would fold and encode a long address.
 
     One click works by HTTPS only (RFC 8058, 3.1).
     """
-    if letter.not_me is None:
+    if email.not_me is None:
         return ""
-    url = letter.not_me.value
+    url = email.not_me.value
     one_click = "List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n" if url.startswith("https:") else ""
     return f"List-Unsubscribe: <{url}>\r\n{one_click}"
 
@@ -180,22 +180,22 @@ def _mailto(address: str) -> str:
     return f"mailto:{quote(address, safe='@!$*+')}"
 
 
-def plain_of(letter: MailContent) -> str:
+def plain_of(email: MailContent) -> str:
     """The text form."""
-    blocks = [letter.opening]
-    if letter.code:
-        blocks.append(f"    {letter.code}")
-    if letter.facts:
-        blocks.append(_lines(letter.facts))
-    if letter.struck:
-        blocks.append(f"{letter.before}:\n" + _lines(letter.struck))
-    blocks += letter.remarks
-    if letter.not_me:
-        blocks.append("{}: {}".format(*letter.not_me))
-    if letter.page:
-        blocks.append("{}: {}".format(*letter.page))
-    if letter.footer:
-        blocks.append(f"-- \n{letter.footer}")
+    blocks = [email.opening]
+    if email.code:
+        blocks.append(f"    {email.code}")
+    if email.facts:
+        blocks.append(_lines(email.facts))
+    if email.struck:
+        blocks.append(f"{email.before}:\n" + _lines(email.struck))
+    blocks += email.remarks
+    if email.not_me:
+        blocks.append("{}: {}".format(*email.not_me))
+    if email.page:
+        blocks.append("{}: {}".format(*email.page))
+    if email.footer:
+        blocks.append(f"-- \n{email.footer}")
     return "\n\n".join(blocks) + "\n"
 
 
@@ -203,25 +203,25 @@ def _lines(facts: Sequence[Fact]) -> str:
     return "\n".join(f"{fact.name}: {fact.value}" for fact in facts)
 
 
-def html_of(letter: MailContent) -> str:
+def html_of(email: MailContent) -> str:
     """The HTML form: no image, no style sheet, no script, nothing that is fetched from anywhere."""
-    body = [f"<p>{_safe(letter.opening)}</p>"]
-    if letter.code:
+    body = [f"<p>{_safe(email.opening)}</p>"]
+    if email.code:
         body.append(
-            f'<p style="font-size:1.5em;letter-spacing:.1em"><strong>{_safe(letter.code)}</strong></p>'
+            f'<p style="font-size:1.5em;letter-spacing:.1em"><strong>{_safe(email.code)}</strong></p>'
         )
-    body += _table(letter.facts, "<td>{}</td>")
-    if letter.struck:
-        body.append(f'<p style="color:#666">{_safe(letter.before)}:</p>')
-        body += _table(letter.struck, '<td style="color:#666"><s>{}</s></td>')
-    body += [f"<p>{_safe(remark)}</p>" for remark in letter.remarks]
-    for link in (letter.not_me, letter.page):
+    body += _table(email.facts, "<td>{}</td>")
+    if email.struck:
+        body.append(f'<p style="color:#666">{_safe(email.before)}:</p>')
+        body += _table(email.struck, '<td style="color:#666"><s>{}</s></td>')
+    body += [f"<p>{_safe(remark)}</p>" for remark in email.remarks]
+    for link in (email.not_me, email.page):
         if link:
             body.append(f'<p><a href="{_safe(link.value)}">{_safe(link.name)}</a></p>')
-    if letter.footer:
-        body.append(f'<hr><p style="color:#666;font-size:.85em">{_safe(letter.footer)}</p>')
+    if email.footer:
+        body.append(f'<hr><p style="color:#666;font-size:.85em">{_safe(email.footer)}</p>')
     return (
-        f'<!DOCTYPE html>\n<html lang="{letter.language}">\n<head><meta charset="utf-8"><title>{_safe(letter.subject)}</title></head>\n'
+        f'<!DOCTYPE html>\n<html lang="{email.language}">\n<head><meta charset="utf-8"><title>{_safe(email.subject)}</title></head>\n'
         '<body style="font-family:sans-serif;line-height:1.4">\n' + "\n".join(body) + "\n</body>\n</html>\n"
     )
 

@@ -60,7 +60,7 @@ def title_of(event: AttendeeNotified, state: State) -> str:
     return details.subject if details and meeting and meeting.member(event.user_id) else ""
 
 
-def meeting_letter(
+def meeting_email(
     event: AttendeeNotified, state: State, language: Language, decline_url: str = "", opt_out_url: str = ""
 ) -> MailContent:
     """The mail to one attendee. The links are for a guest."""

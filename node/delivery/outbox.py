@@ -102,7 +102,7 @@ class Outbox:
 
     def turn(self, leads: bool, state: State, now_ms: int, now: float) -> list[Action]:
         """Return the actions that are due. `leads`: this node leads and has applied an entry of its own term; `now` in seconds."""
-        if not leads or not state.born:
+        if not leads or not state.bootstrapped:
             return self._step_down()
         self.leading = True
         actions: list[Action] = []

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from deskraft.statemachine.delivery.sinks.eviction import account_of
-from deskraft.statemachine.delivery.sinks.letters import PendingRetry
+from deskraft.statemachine.delivery.sinks.undelivered import PendingRetry
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 from deskraft.statemachine.protocol import Event
 

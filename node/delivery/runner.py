@@ -16,7 +16,7 @@ from collections.abc import Callable, Coroutine, Mapping
 from typing import Protocol
 
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.delivery.cloudevents import Data, cloud_event, story_of
+from deskraft.node.delivery.cloudevents import Data, cloud_event, to_public_event
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox, Wants
 from deskraft.node.delivery.transports import (
     DELIVERY_SECONDS,
@@ -128,8 +128,8 @@ class OutboxRunner:
         self._spawn(_close_after_use(old))
 
     def _render(self, place: EventPosition, event: Event) -> Data:
-        story = story_of(event)
-        return cloud_event(self._cluster, place, story, story)
+        public_event = to_public_event(event)
+        return cloud_event(self._cluster, place, public_event, public_event)
 
     async def run(self) -> None:
         """Take turns until cancelled."""

@@ -61,13 +61,13 @@ def series_bookings(event: Event, state: State) -> tuple[Booking, ...]:
     return tuple(booking for booking in found if booking is not None and booking.status in LIVE)
 
 
-def series_letter(
+def series_email(
     event: Event, bookings: tuple[Booking, ...], state: State, language: Language
 ) -> MailContent | None:
     """The usual mail about the first of `bookings`, with a line for each."""
     assert isinstance(event, SeatBooked | BookingRequested | BookingCancelled | BookingMoved)
-    letter = mail_content.about(msgspec.structs.replace(event, booking=bookings[0]), state, language)
-    if letter is None:
+    email = mail_content.about(msgspec.structs.replace(event, booking=bookings[0]), state, language)
+    if email is None:
         return None
     more = len(bookings) - 1
     rows = (mail_content.place_and_time(state, language, booking) for booking in bookings)
@@ -76,14 +76,14 @@ def series_letter(
         if more and bookings[0].status in LIVE and check_in_due_ms(state, bookings[0])
         else ()
     )
-    reason = letter.facts[-1:] if isinstance(event, BookingCancelled) and event.reason else ()
+    reason = email.facts[-1:] if isinstance(event, BookingCancelled) and event.reason else ()
     calendar = _REMARK if isinstance(event, SeatBooked | BookingRequested) else _UPDATE
     return replace(
-        letter,
-        subject=_SUBJECT[language].format(usual=letter.subject, more=more) if more else letter.subject,
+        email,
+        subject=_SUBJECT[language].format(usual=email.subject, more=more) if more else email.subject,
         facts=(*(Fact(time, place) for place, time in rows), *reason),
         struck=(),
-        remarks=(*letter.remarks, *each_day, calendar[language]),
+        remarks=(*email.remarks, *each_day, calendar[language]),
     )
 
 

@@ -21,11 +21,11 @@ import random
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.retry_share import KINDS_WITH_SHARES, RetryShare
 from deskraft.node.delivery.transports import Delivered, PermanentFailure, Rejected, Result, Retry
-from deskraft.statemachine.delivery.sinks.letters import PendingRetry
 from deskraft.statemachine.delivery.sinks.model import HoldBack, MoveToDeadLetter, Settle, Sink
+from deskraft.statemachine.delivery.sinks.undelivered import PendingRetry
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.limits import MAX_HELD_EVENTS, MAX_SETTLED_ROWS, MAX_WHY_CHARS
 from deskraft.statemachine.protocol import Event
@@ -64,7 +64,7 @@ class SinkScheduler:
         self.sink_id = sink.id
         self._rng = rng
         self._away_cap_seconds = away_cap_seconds
-        self._turn = sink.turn
+        self._sequence = sink.turn
         self._revision = sink.revision
         self._erasures = -1  # of accounts, when events were looked at last
         self._examined = sink.cursor
@@ -125,10 +125,10 @@ class SinkScheduler:
         if self._gone or now < self._quiet_until or len(self._flying) >= self._width:
             return starting
         busy = {flight.subject for flight in self._flying.values()}
-        room = self._width - len(self._flying)
-        self._choose_held(state.outbox.held[sink.id], busy, now_ms, starting, room)
+        capacity = self._width - len(self._flying)
+        self._choose_held(state.outbox.held[sink.id], busy, now_ms, starting, capacity)
         for place, (event, subject) in self._ahead.items():
-            if len(starting) >= room:
+            if len(starting) >= capacity:
                 break
             known = self._results.get(place)
             if subject in busy or (known is not None and isinstance(known[1], Delivered)):
@@ -146,7 +146,7 @@ class SinkScheduler:
         busy: set[str],
         now_ms: int,
         starting: list[Flight],
-        room: int,
+        capacity: int,
     ) -> None:
         """The first of each subject that is due; whatever comes behind one of them is `busy` from then on."""
         for place, subject in self._held_order:
@@ -156,7 +156,7 @@ class SinkScheduler:
             busy.add(subject)
             row = held[place]
             due = known is None and place not in self._flying and row.due_ms <= now_ms
-            if due and len(starting) < room:
+            if due and len(starting) < capacity:
                 flight = Flight(self.sink_id, place, row.event, subject, row.attempts + 1, self._revision)
                 starting.append(flight)
 
@@ -164,15 +164,15 @@ class SinkScheduler:
         """Forget what the state knows by now."""
         if sink.revision != self._revision:  # disabled, resumed: both in one turn, perhaps
             self._revision, self._gone = sink.revision, ""
-        if sink.turn != self._turn:
+        if sink.turn != self._sequence:
             # Ours was applied, or another leader's: then ours never will be, and what we knew is tried again.
             for place in self._included:
                 self._results.pop(place, None)
             self._included = ()
-            self._turn = sink.turn
+            self._sequence = sink.turn
         if self._held_known != (sink.turn, len(held)):
             self._held_known = (sink.turn, len(held))
-            self._held_order = [(place, story_of(held[place].event).subject) for place in sorted(held)]
+            self._held_order = [(place, to_public_event(held[place].event).subject) for place in sorted(held)]
         passed = [place for place in self._ahead if place <= sink.cursor]
         for place in passed:
             del self._ahead[place]
@@ -191,7 +191,7 @@ class SinkScheduler:
             place = (index, position)
             self._examined = place
             if wants(sink, place, event, state):
-                self._ahead[place] = (event, story_of(event).subject)
+                self._ahead[place] = (event, to_public_event(event).subject)
             else:
                 self._passed += 1
 
@@ -273,7 +273,7 @@ class SinkScheduler:
             included.append(place)
             if isinstance(result, Delivered):
                 sheet.taken.append(place)
-                sheet.room += 1
+                sheet.capacity += 1
             else:
                 sheet.fail(flight, result, was_held=True)
         return included
@@ -290,9 +290,9 @@ class SinkScheduler:
             if sheet.rows >= MAX_SETTLED_ROWS:
                 return cursor
             if known is None:
-                if place in self._flying or subject not in waiting or sheet.room <= 0:
+                if place in self._flying or subject not in waiting or sheet.capacity <= 0:
                     return cursor
-                sheet.room -= 1
+                sheet.capacity -= 1
                 sheet.held.append(HoldBack(place, 0, sheet.now_ms, ""))
             else:
                 flight, result = known
@@ -310,10 +310,10 @@ class SinkScheduler:
 class _SettlementBuilder:
     """A settlement while it is written."""
 
-    def __init__(self, rng: random.Random, now_ms: int, room: int) -> None:
+    def __init__(self, rng: random.Random, now_ms: int, capacity: int) -> None:
         self._rng = rng
         self.now_ms = now_ms
-        self.room = room
+        self.capacity = capacity
         self.delivered = 0
         self.taken: list[EventPosition] = []
         self.held: list[HoldBack] = []
@@ -329,11 +329,11 @@ class _SettlementBuilder:
         why = _line(result.why)
         if isinstance(result, Rejected) or flight.attempt >= MAX_ATTEMPTS:
             self.buried.append(MoveToDeadLetter(flight.place, flight.attempt, why))
-            self.room += was_held
+            self.capacity += was_held
             return True
-        if not was_held and self.room <= 0:
+        if not was_held and self.capacity <= 0:
             return False
-        self.room -= not was_held
+        self.capacity -= not was_held
         pause_ms = min(RETRY_CAP_MS, RETRY_BASE_MS * RETRY_GROWTH ** (flight.attempt - 1))
         pause_ms = max(int(pause_ms * self._rng.uniform(*JITTER)), result.after_ms or 0)
         self.held.append(HoldBack(flight.place, flight.attempt, self.now_ms + pause_ms, why))

@@ -126,17 +126,17 @@ class ClusterClock:
 
     def is_outlier(self) -> bool:
         """Whether a majority of the voters agree with each other and not with this member's clock."""
-        return self._can_judge() and abs(self.skew_ms()) > TOLERATED_SKEW_MS
+        return self._can_compare() and abs(self.skew_ms()) > TOLERATED_SKEW_MS
 
     def peer_is_outlier(self, peer_id: str) -> bool:
         """Whether a peer's clock is an outlier by its heartbeats. Such a peer refuses to lead."""
         offset = self._offset_of(peer_id, self._monotonic())
         return (
-            self._can_judge()
+            self._can_compare()
             and offset is not None
             and abs(offset - self._median_offset_ms) > TOLERATED_SKEW_MS
         )
 
-    def _can_judge(self) -> bool:
+    def _can_compare(self) -> bool:
         """Whether enough clocks are known to say whose is wrong."""
         return self._known_count > len(self._voters) // 2 + 1

@@ -25,7 +25,7 @@ import msgspec
 from deskraft.node.errors import OtherProgramError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.admission import Admission
-from deskraft.node.raft.birth import Birth
+from deskraft.node.raft.bootstrap import BootstrapCheck
 from deskraft.node.raft.cluster_clock import ClusterClock, leap_days
 from deskraft.node.raft.command_costs import EntryMeter
 from deskraft.node.raft.consistency_check import ConsistencyCheck
@@ -54,12 +54,12 @@ from deskraft.node.raft.membership import (
     Introduction,
     Role,
     Verdict,
-    judge,
+    check_admission,
 )
 from deskraft.node.raft.membership_changes import NOT_LEADER, MembershipChanges, admitted
 from deskraft.node.raft.program import OTHER_VERSION, Program
 from deskraft.node.raft.proposals import PendingCommands, ProposalQueue
-from deskraft.node.raft.read_index import LeaderReads, PendingReads, answer_probe
+from deskraft.node.raft.read_index import LeaderReads, PendingReads, respond_to_probe
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.dispatch import grows
 from deskraft.statemachine.protocol import decode_envelope, encode_batch
@@ -132,7 +132,7 @@ class Core:
         self.present: set[str] = set()  # of those, whose link stands
         self.wanting_votes: set[str] = set()
         self._admission = Admission()
-        self.birth = Birth(
+        self.bootstrap_check = BootstrapCheck(
             node_id,
             journal,
             self.present,
@@ -157,7 +157,7 @@ class Core:
         self.elections = Elections(
             self.guard,
             self.counts,
-            self.birth.may_promise,
+            self.bootstrap_check.may_promise,
             self._may_follow,
             self._send,
             self.linked,
@@ -168,7 +168,7 @@ class Core:
         self.requests = PendingCommands(self._send, self._submit)
         self.leader_reads = LeaderReads(self.guard, self.counts, self._send)
         name = rng.getrandbits(128)
-        self.reads = PendingReads(self._send, self._ask_locally, lambda: self.guard.term, name >> 66)
+        self.reads = PendingReads(self._send, self._request_locally, lambda: self.guard.term, name >> 66)
         self.changes = MembershipChanges(
             self, node_id, journal, self.guard, self.introductions, self.present, f"{name:032x}"
         )
@@ -280,7 +280,7 @@ class Core:
         return (
             self.state.version >= FOLLOWER_COMMIT_VERSION
             and membership.index == self.applied_membership.index
-            and membership.configuration.founded
+            and membership.configuration.has_cluster_id
             and membership.configuration.majority == 2
             and self.counts(peer_id)
             and self.counts(self.node_id)
@@ -367,12 +367,12 @@ class Core:
             self.program,
         )
 
-    def judge(self, introduction: Introduction) -> Verdict:
+    def check_admission(self, introduction: Introduction) -> Verdict:
         """Whether a member that dials us is let in: by who it is, and then by what it runs.
 
         Only the leader's refusal is final: everybody else may lag behind the configuration that lets the member in.
         """
-        verdict = judge(self.journal.membership, self.applied_membership, introduction)
+        verdict = check_admission(self.journal.membership, self.applied_membership, introduction)
         if verdict.final and not self.own_term_applied():
             verdict = msgspec.structs.replace(verdict, final=False)
         if verdict.code == "" and (
@@ -385,17 +385,17 @@ class Core:
         """A member that was let in speaks to us from now on."""
         before = self.introductions.get(peer_id)
         if before is not None and before.incarnation != introduction.incarnation:
-            self._forget(peer_id)
+            self._purge(peer_id)
         self.introductions[peer_id] = introduction
         self.present.add(peer_id)
         self.elections.sync_visible_peers()
 
-    def _forget(self, peer_id: str) -> None:
+    def _purge(self, peer_id: str) -> None:
         """A future member with that id has another disk and has reported nothing yet."""
-        self.guard.forget(peer_id)
-        self.leader_reads.forget(peer_id)
-        self.digests.forget(peer_id)
-        self.consistency.hashes.forget(peer_id)
+        self.guard.purge(peer_id)
+        self.leader_reads.purge(peer_id)
+        self.digests.purge(peer_id)
+        self.consistency.hashes.purge(peer_id)
         self.wanting_votes.discard(peer_id)
 
     def greeted(self, peer_id: str, verdict: Verdict) -> None:
@@ -418,7 +418,7 @@ class Core:
         elif leader_id != self.node_id:
             self._send(leader_id, m.ChangeRequest(request_id, change))
         else:
-            self.changes.ask(
+            self.changes.request(
                 change,
                 lambda code, detail, index: self._effects.append(Changed(request_id, code, detail, index)),
                 self._monotonic(),
@@ -463,7 +463,7 @@ class Core:
                 self._release_reads()
                 return self.reads.is_backed_up
             case m.ReadProbe():
-                answer_probe(self.guard, peer_id, message, self._send)
+                respond_to_probe(self.guard, peer_id, message, self._send)
                 return False
             case m.ReadProof():
                 self.leader_reads.on_proof(peer_id, message, now)
@@ -498,7 +498,7 @@ class Core:
         """Entries that this member will commit by itself need no step before they are durable (F14)."""
         guard = self.guard
         is_known_leader = message.term == guard.term and self.leader_id == peer_id
-        if not (self.birth.may_acknowledge(peer_id) and guard.on_append_entries(peer_id, message)):
+        if not (self.bootstrap_check.may_acknowledge(peer_id) and guard.on_append_entries(peer_id, message)):
             return True
         self.elections.leader_heard(now)
         return not (
@@ -514,7 +514,7 @@ class Core:
             self.introductions[peer_id] = msgspec.structs.replace(
                 self.introductions[peer_id], founding=message.founding
             )
-        self.reserves.said(peer_id, message.disk_low, now, message.disk_free_mib)
+        self.reserves.record(peer_id, message.disk_low, now, message.disk_free_mib)
         if message.wants_vote:
             self.wanting_votes.add(peer_id)
         else:
@@ -527,13 +527,13 @@ class Core:
         if message.term == self.guard.term:
             self.guard.heard_from(peer_id)
         if message.checkpoint_index:
-            self.digests.said(peer_id, message.checkpoint_index, message.checkpoint_digest)
+            self.digests.record(peer_id, message.checkpoint_index, message.checkpoint_digest)
         if message.hashed_index:
-            self.consistency.hashes.said(peer_id, message.hashed_index, message.state_hash)
+            self.consistency.hashes.record(peer_id, message.hashed_index, message.state_hash)
 
     def _on_change_request(self, peer_id: str, message: m.ChangeRequest, now: float) -> None:
         request = message.request
-        self.changes.ask(
+        self.changes.request(
             message.change,
             lambda code, detail, index: self._send(peer_id, m.ChangeAnswer(request, code, detail, index)),
             now,
@@ -578,16 +578,16 @@ class Core:
                 growing.add(request_id)
         return growing
 
-    def _ask_locally(self, on_index: Callable[[int], None]) -> None:
-        self.leader_reads.ask(on_index, self.own_term_applied(), self._monotonic())
+    def _request_locally(self, on_index: Callable[[int], None]) -> None:
+        self.leader_reads.request(on_index, self.own_term_applied(), self._monotonic())
 
-    # A step.
+    # A tick.
 
-    def step(self) -> None:
+    def tick(self) -> None:
         """Let time and everything received take effect. Raises FailStopError."""
         now = self._monotonic()
         self.busy = False
-        self.birth.may_promise()
+        self.bootstrap_check.may_promise()
         self.elections.tick(now)
         self.guard.engine.tick()
         self._settle_leadership()
@@ -603,7 +603,7 @@ class Core:
         self._release_reads()  # after `tick`, in which a single voter answers itself
         if now >= self._expire_at:
             self._expire_at = now + EXPIRE_SECONDS
-            self._give_back(self.queue.refuse_overdue(now, overloaded=self._may_stamp()))
+            self._cancel_booking(self.queue.refuse_overdue(now, overloaded=self._may_stamp()))
             self.requests.expire(now)
         if self.requests.failed:
             self._effects.extend(Fail(request_id, failure) for request_id, failure in self.requests.failed)
@@ -619,12 +619,12 @@ class Core:
             self.reads.done.clear()
 
     def propose(self) -> bool:
-        """Put what waits on this leader into the log: the second half of a turn, after the effects of `step` were taken.
+        """Put what waits on this leader into the log: the second half of a turn, after the effects of `tick` were taken.
         Whether there was anything: then there are frames and effects again.
 
-        Apart from `step`, so that an answer to what has just been applied does not wait for the sync of a newer entry.
+        Apart from `tick`, so that an answer to what has just been applied does not wait for the sync of a newer entry.
         """
-        if not self.applied_membership.configuration.founded:
+        if not self.applied_membership.configuration.has_cluster_id:
             return False  # what clients ask for goes into a log only when it is known whose promises count
         proposed = False
         while self.queue and self.guard.leading and self._may_propose() and self._may_stamp():
@@ -672,9 +672,9 @@ class Core:
         At most one such entry is under way at a time: any entry carries out what is due at its time, so a second one would do nothing.
         """
         due_ms, erased = self.state.due_ms, self.state.accounts.erased_at_ms
-        forgets = bool(erased) and erased[-1] != self._settled_erasure_ms
+        purges = bool(erased) and erased[-1] != self._settled_erasure_ms
         if (
-            (due_ms is None and not forgets)
+            (due_ms is None and not purges)
             or not self.own_term_applied()
             or self.draining
             or self.journal.last_index != self.applied_index
@@ -684,7 +684,7 @@ class Core:
         now_ms = self.now_ms()
         if due_ms is not None and due_ms <= now_ms:
             return True
-        if not forgets or now_ms < erased[-1] + SETTLED_MS:
+        if not purges or now_ms < erased[-1] + SETTLED_MS:
             return False
         if wants_entry(self.journal, self.state):
             return True
@@ -719,7 +719,7 @@ class Core:
         for member in self._members_before.values():
             new = configuration.by_id.get(member.id)
             if new is None or (member.incarnation != "" and new.incarnation != member.incarnation):
-                self._forget(member.id)
+                self._purge(member.id)
         self._members_before = configuration.by_id
         self.guard.engine.count(configuration.voters)
         self.clock.count(configuration.voters)
@@ -738,10 +738,10 @@ class Core:
         if not self._was_leading:
             self.guard.needs_snapshot.clear()
             self.leader_reads.abandon()
-            self._give_back(self.queue.refuse_all())
+            self._cancel_booking(self.queue.refuse_all())
         self.elections.sync_visible_peers()
 
-    def _give_back(self, refusals: list[tuple[str, m.Refused]]) -> None:
+    def _cancel_booking(self, refusals: list[tuple[str, m.Refused]]) -> None:
         for origin, refused in refusals:
             if origin == self.node_id:
                 self.requests.on_refused(refused, self._monotonic())
@@ -828,19 +828,19 @@ class Core:
         if not self.guard.leading or self.queue:
             return False
         if to is not None:
-            return self._asks_to_lead(to)
+            return self._requests_leadership(to)
         now = self._monotonic()
         successors = [peer_id for peer_id in self.guard.engine.shown() if self.counts(peer_id)]
         successors.sort(key=lambda peer_id: self._asked_to_lead.get(peer_id, float("-inf")))
         if successors and now - self._asked_to_lead.get(successors[-1], float("-inf")) < SUCCESSOR_SECONDS:
-            return self._asks_to_lead(successors[-1])
+            return self._requests_leadership(successors[-1])
         for peer_id in successors:
-            if self._asks_to_lead(peer_id):
+            if self._requests_leadership(peer_id):
                 self._asked_to_lead[peer_id] = now
                 return True
         return False
 
-    def _asks_to_lead(self, peer_id: str) -> bool:
+    def _requests_leadership(self, peer_id: str) -> bool:
         accepted: list[bool] = []
         self.guard.engine.transferLeadership(
             Peer(peer_id), lambda _result, error: accepted.append(error == 0)

@@ -42,9 +42,9 @@ class DigestCheck:
     def reached(self, index: int, digest: bytes) -> None:
         """Record this member's value at an index. Raises FailStopError."""
         self.newest = (index, digest)
-        self.said(self._node_id, index, digest)
+        self.record(self._node_id, index, digest)
 
-    def said(self, member_id: str, index: int, digest: bytes) -> None:
+    def record(self, member_id: str, index: int, digest: bytes) -> None:
         """Record a member's value at an index, and compare it with ours. Raises FailStopError."""
         reported = self._reported.setdefault(index, {})
         reported[member_id] = digest
@@ -53,7 +53,7 @@ class DigestCheck:
         if self._node_id in reported:
             self._compare(index, reported)
 
-    def forget(self, member_id: str) -> None:
+    def purge(self, member_id: str) -> None:
         """Drop the values of a member that was removed or has another disk."""
         for reported in self._reported.values():
             reported.pop(member_id, None)

@@ -19,7 +19,7 @@ class Reserves:
         self._free_mib: dict[str, int] = {}
         self._lacking: set[str] = set()  # whose last word was that they are low
 
-    def said(self, member_id: str, low: bool, now: float, free_mib: int = 0) -> None:
+    def record(self, member_id: str, low: bool, now: float, free_mib: int = 0) -> None:
         """A member's word on its own disk."""
         self._words[member_id] = (low, now)
         if low:

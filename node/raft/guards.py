@@ -148,7 +148,7 @@ class Guard:
             progress = self._progress[peer_id] = _PeerProgress()
         return progress
 
-    def forget(self, peer_id: str) -> None:
+    def purge(self, peer_id: str) -> None:
         """The member has another disk now, or was removed: nothing that was known of the old one holds."""
         self._progress.pop(peer_id, None)
         self.needs_snapshot.discard(peer_id)
@@ -176,7 +176,7 @@ class Guard:
             case "append_entries":
                 self._outgoing_append(peer_id, message)
             case "next_node_idx":
-                self._outgoing_answer(peer_id, message)
+                self._outgoing_response(peer_id, message)
             case "request_vote":
                 self._send(
                     peer_id,
@@ -228,13 +228,13 @@ class Guard:
             ),
         )
 
-    def _outgoing_answer(self, peer_id: str, message: dict[str, Any]) -> None:
+    def _outgoing_response(self, peer_id: str, message: dict[str, Any]) -> None:
         assert self._answering is not None, "the library answers nothing but append_entries"
         sequence, verified_index = self._answering
         next_index = message["next_node_idx"]
         if message["success"]:
             next_index = min(next_index, verified_index + 1)  # F2
-            if self._said_just_now(peer_id, next_index):
+            if self._was_just_sent(peer_id, next_index):
                 return
         elif next_index <= self.journal.last_index:
             # F10: skip the whole conflicting term at once, but never below what is committed.
@@ -261,7 +261,7 @@ class Guard:
             self.engine.commit_through(index)
         return commits
 
-    def _said_just_now(self, peer_id: str, next_index: int) -> bool:
+    def _was_just_sent(self, peer_id: str, next_index: int) -> bool:
         """Whether the leader has this very acknowledgement already: a message that only moves its commit index needs none."""
         answer = (peer_id, self.term, next_index)
         now = self._monotonic()

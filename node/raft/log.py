@@ -8,7 +8,7 @@ anything leave that rests on it. Loading replays the operations. Operations are 
     ["t", index]                    truncate: entries at and above index are gone
     ["v", term, vote]               current term and vote
     ["c", index]                    entries up to index are committed
-    ["p"]                           this disk may vote and acknowledge: it has forgotten nothing (`node.raft.birth`)
+    ["p"]                           this disk may vote and acknowledge: it has forgotten nothing (`node.raft.bootstrap`)
     ["r", [prev entry], [entry]]    start over from a snapshot: these two entries are the whole log
 
 The journal also knows the configuration: the one it was based on (cluster.yml, a snapshot), and those of its entries, of which the
@@ -53,7 +53,7 @@ class RaftLog:
         self.term = 0
         self.vote: str | None = None
         self.commit_index = 1
-        self.may_promise = False  # see `node.raft.birth`
+        self.may_promise = False  # see `node.raft.bootstrap`
         self.frame_target_bytes = FRAME_TARGET_BYTES
         self.message_bytes = MESSAGE_BYTES
         self.base = ConfigurationAt(0, Configuration("", ()))  # set by whoever opens the journal
@@ -81,7 +81,7 @@ class RaftLog:
         if entryFrom < len(self.entries):
             first_gone = self.entries[entryFrom][1]
             self._operations.append(["t", first_gone])
-            self._forget(entryFrom, len(self.entries))
+            self._purge(entryFrom, len(self.entries))
             if self._memberships and self._memberships[-1].index >= first_gone:
                 self._memberships = [
                     membership for membership in self._memberships if membership.index < first_gone
@@ -203,7 +203,7 @@ class RaftLog:
         """Forget entries below `index` in memory. The caller has made a snapshot that covers them durable."""
         position = min(index - self.entries[0][1], len(self.entries))
         if position > 0:
-            self._forget(0, position)
+            self._purge(0, position)
 
     def trim_behind(self, index: int, max_entries: int, max_bytes: int) -> None:
         """`trim_to` that index, but keep the last entries below it: at most so many, and no more than `max_bytes` of them."""
@@ -216,7 +216,7 @@ class RaftLog:
             index -= 1
         self.trim_to(index)
 
-    def _forget(self, start: int, end: int) -> None:
+    def _purge(self, start: int, end: int) -> None:
         self.size_bytes -= sum(len(entry[0]) for entry in self.entries[start:end])
         del self.entries[start:end]
 

@@ -8,8 +8,8 @@ most one voter, and the next is proposed when the last has been applied, so that
 
 An *incarnation* is a random name of one life of a member's disk. The first leader writes the incarnations of all that it meets into the log (the
 *founding* configuration); from then on a member that comes back with another disk under the old name is not the one that made the promises: it is
-refused (`judge`) until an operator replaces it (design invariant 7). A member whose incarnation is empty is *open*: the first disk that comes to it
-is written down, and it counts only after that.
+refused (`check_admission`) until an operator replaces it (design invariant 7). A member whose incarnation is empty is *open*: the first disk that
+comes to it is written down, and it counts only after that.
 
 This module is pure: no clock, no sockets. `node.raft.membership_changes` proposes, `node.transport.mesh` greets, the journal remembers.
 """
@@ -86,7 +86,7 @@ class Configuration(Struct, frozen=True, array_like=True, forbid_unknown_fields=
         return len(self.voters) // 2 + 1
 
     @property
-    def founded(self) -> bool:
+    def has_cluster_id(self) -> bool:
         """Whether incarnations are known; before that everybody named in cluster.yml counts."""
         return self.founding != ""
 
@@ -95,7 +95,7 @@ class Configuration(Struct, frozen=True, array_like=True, forbid_unknown_fields=
         member = self.by_id.get(member_id)
         if member is None or not member.voter:
             return False
-        return not self.founded or (member.incarnation != "" and member.incarnation == incarnation)
+        return not self.has_cluster_id or (member.incarnation != "" and member.incarnation == incarnation)
 
 
 class ConfigurationAt(Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
@@ -105,7 +105,7 @@ class ConfigurationAt(Struct, frozen=True, array_like=True, forbid_unknown_field
     configuration: Configuration
 
 
-def birth(addresses: Mapping[str, tuple[str, str]]) -> Configuration:
+def bootstrap_configuration(addresses: Mapping[str, tuple[str, str]]) -> Configuration:
     """The configuration of cluster.yml: {id: (raft, api)}, all of them voters."""
     return Configuration(
         "", tuple(MemberEntry(id_, *addresses[id_], voter=True) for id_ in sorted(addresses))
@@ -208,7 +208,7 @@ def _with_promoted(old: Configuration, member: MemberEntry) -> Configuration:
     return _with(old, member.id, msgspec.structs.replace(member, voter=True))
 
 
-def pinned(old: Configuration, met: Mapping[str, Introduction], founding: str) -> Configuration:
+def pinned(old: Configuration, met: Mapping[str, Introduction], cluster_id: str) -> Configuration:
     """`old` with the disks that have been met written into open members, and the founding name when it had none.
 
     The founding configuration has the addresses that the members give of themselves: each file may name the others as they
@@ -219,13 +219,13 @@ def pinned(old: Configuration, met: Mapping[str, Introduction], founding: str) -
         introduction = met.get(member.id)
         if member.incarnation != "" or introduction is None or not member.welcomes(introduction.incarnation):
             return member
-        raft = member.raft if old.founded else introduction.raft or member.raft
+        raft = member.raft if old.has_cluster_id else introduction.raft or member.raft
         return msgspec.structs.replace(member, incarnation=introduction.incarnation, raft=raft)
 
     members = tuple(map(settled, old.members))
-    if members == old.members and old.founded:
+    if members == old.members and old.has_cluster_id:
         return old
-    return Configuration(old.founding or founding, members)
+    return Configuration(old.founding or cluster_id, members)
 
 
 def _with(old: Configuration, member_id: str, member: MemberEntry | None) -> Configuration:
@@ -258,7 +258,7 @@ class Verdict(Struct, frozen=True, array_like=True):
     index: int
 
 
-def judge(latest: ConfigurationAt, applied: ConfigurationAt, introduction: Introduction) -> Verdict:
+def check_admission(latest: ConfigurationAt, applied: ConfigurationAt, introduction: Introduction) -> Verdict:
     """Decide whether a listener admits a peer. Refusal codes: `other-founding`, `not-a-member`, `other-disk`.
 
     `latest` is the newest configuration in the listener's log, `applied` the newest applied one. A peer in
@@ -267,7 +267,7 @@ def judge(latest: ConfigurationAt, applied: ConfigurationAt, introduction: Intro
     too: after a start it does not know yet what is committed.
     """
     ours, theirs = applied.configuration, introduction
-    if ours.founded and theirs.founding not in ("", ours.founding):
+    if ours.has_cluster_id and theirs.founding not in ("", ours.founding):
         return Verdict("other-founding", final=False, index=applied.index)
     if _place_for(latest.configuration, introduction) == "":
         return Verdict("", final=False, index=latest.index)

@@ -36,7 +36,7 @@ from deskraft.node.raft.membership import (
     pinned,
 )
 
-FOUNDING_GRACE_SECONDS = 1.0  # how long the first leader waits for voters that have not come yet
+BOOTSTRAP_GRACE_SECONDS = 1.0  # how long the first leader waits for voters that have not come yet
 CAUGHT_UP_ENTRIES = 100  # a learner may lag so far when it is promoted: what a leader writes in a moment
 HAND_OVER_SECONDS = 1.5  # for a transfer that an operator asked for, within the time that a request may take
 HAND_OVER_AGAIN_SECONDS = 10.0  # after a hand-over of its own accord: while one lasts, nothing new is taken
@@ -89,7 +89,7 @@ class MembershipChanges:
         guard: Guard,
         introductions: Mapping[str, Introduction],
         present: Collection[str],
-        founding: str,
+        cluster_id: str,
     ) -> None:
         self._core = core
         self._node_id = node_id
@@ -97,7 +97,7 @@ class MembershipChanges:
         self._guard = guard
         self._introductions = introductions
         self._present = present
-        self._founding = founding  # the name that the cluster gets if this member founds it
+        self._cluster_id = cluster_id  # the name that the cluster gets if this member founds it
         self._led_since: float | None = None
         self._poll_at = 0.0
         self._waiting: list[tuple[int, int, OnAnswer]] = []  # (index, term) of the entry
@@ -106,7 +106,7 @@ class MembershipChanges:
 
     # Asked for.
 
-    def ask(self, change: Change, on_answer: OnAnswer, now: float) -> None:
+    def request(self, change: Change, on_answer: OnAnswer, now: float) -> None:
         """Start the change or refuse it. `on_answer` is called exactly once, possibly before this returns."""
         core = self._core
         if not core.own_term_applied():
@@ -150,7 +150,7 @@ class MembershipChanges:
             self._waiting.append((index, self._guard.term, on_answer))
 
     def _refuse_unless_idle(self, latest: ConfigurationAt) -> None:
-        if latest.index > self._core.applied_index or not latest.configuration.founded:
+        if latest.index > self._core.applied_index or not latest.configuration.has_cluster_id:
             raise RefusedChangeError(
                 "change-pending",
                 f"the change of entry {latest.index} is not finished yet; try again in a moment",
@@ -218,7 +218,7 @@ class MembershipChanges:
         if self._led_since is None:
             self._led_since = now
         if self._waiting:
-            self._answer_applied()
+            self._respond_to_applied()
         if self._transfer is not None:
             self._try_transfer(self._transfer, now)
         if now < self._poll_at:
@@ -237,16 +237,16 @@ class MembershipChanges:
         for member_id in self._present:
             introduction = self._introductions[member_id]
             if introduction.founding not in ("", now_in_force.founding):
-                if not now_in_force.founded:
+                if not now_in_force.has_cluster_id:
                     return now_in_force  # the cluster was founded long ago, and this disk does not know of it
                 continue
             met[member_id] = introduction
-        if not now_in_force.founded:
+        if not now_in_force.has_cluster_id:
             assert self._led_since is not None
             complete = all(voter_id in met for voter_id in now_in_force.voters)
-            if not complete and now - self._led_since < FOUNDING_GRACE_SECONDS:
+            if not complete and now - self._led_since < BOOTSTRAP_GRACE_SECONDS:
                 return now_in_force
-        with_disks = pinned(now_in_force, met, self._founding)
+        with_disks = pinned(now_in_force, met, self._cluster_id)
         if with_disks != now_in_force:
             return with_disks
         return self._with_promotion(now_in_force)
@@ -262,7 +262,7 @@ class MembershipChanges:
                 return wanted
         return old
 
-    def _answer_applied(self) -> None:
+    def _respond_to_applied(self) -> None:
         core = self._core
         waiting, self._waiting = self._waiting, []
         for index, term, on_answer in waiting:

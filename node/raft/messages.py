@@ -181,7 +181,7 @@ class SnapshotWant(_Message, frozen=True, tag=17):
 
 
 class SnapshotChunk(_Message, frozen=True, tag=18):
-    """A piece of the offered file."""
+    """A chunk of the offered file."""
 
     name: str
     offset_bytes: int

@@ -142,9 +142,9 @@ class PendingCommands:
     def link_changed(self, peer_id: str) -> None:
         """The connection to a peer broke: what was sent over it may be lost."""
         if self._target is not None and self._target[0] == peer_id:
-            self._forget_attempts()
+            self._clear_attempts()
 
-    def _forget_attempts(self) -> None:
+    def _clear_attempts(self) -> None:
         self._target = None
         for request_id, pending in self._pending.items():
             if pending.sent_to is not None:
@@ -156,7 +156,7 @@ class PendingCommands:
         """Called at every turn: send what is unsent to the leader, and again when it changed."""
         target = None if leader_id is None else (leader_id, term)
         if self._target is not None and target != self._target:
-            self._forget_attempts()
+            self._clear_attempts()
         if self._delayed:
             for request_id in list(takewhile(lambda delayed: self._delayed[delayed] <= now, self._delayed)):
                 del self._delayed[request_id]

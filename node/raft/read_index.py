@@ -26,9 +26,9 @@ RESEND_SECONDS = 0.1  # an unanswered probe or question is sent again after that
 NOT_YET_SECONDS = 0.01  # a leader that could not say yet is asked again after that
 OVERLAP_SECONDS = 0.008
 MAX_UNDER_WAY = 64  # rounds, and questions; more reads wait
-CANNOT_SAY = -1
+UNKNOWN_INDEX = -1
 
-OnIndex = Callable[[int], None]  # called with a log index, or CANNOT_SAY
+OnIndex = Callable[[int], None]  # called with a log index, or UNKNOWN_INDEX
 
 
 class _Round(NamedTuple):
@@ -56,10 +56,10 @@ class LeaderReads:
         self._sent_at = 0.0
         self.rounds = 0
 
-    def ask(self, on_index: OnIndex, own_term_applied: bool, now: float) -> None:
+    def request(self, on_index: OnIndex, own_term_applied: bool, now: float) -> None:
         """Answer `on_index` with an index that covers everything acknowledged before this call."""
         if not self._guard.leading or not own_term_applied:
-            on_index(CANNOT_SAY)
+            on_index(UNKNOWN_INDEX)
             return
         self._waiting.append(on_index)
         self._start(now)
@@ -67,13 +67,13 @@ class LeaderReads:
     def on_request(self, peer_id: str, message: ReadRequest, own_term_applied: bool, now: float) -> bool:
         """A follower's question; whether it was answered without a round."""
 
-        def answer(index: int) -> None:
+        def respond(index: int) -> None:
             self._send(peer_id, ReadAnswer(message.request, index))
 
         if own_term_applied and message.term == self._guard.term and self._is_majority([peer_id]):
-            answer(self._guard.read_index)
+            respond(self._guard.read_index)
             return True
-        self.ask(answer, own_term_applied, now)
+        self.request(respond, own_term_applied, now)
         return False
 
     @property
@@ -86,7 +86,7 @@ class LeaderReads:
         """Whether a round waits for proofs."""
         return bool(self._under_way)
 
-    def forget(self, peer_id: str) -> None:
+    def purge(self, peer_id: str) -> None:
         """The member has another disk now, for which the proofs of the last one do not hold."""
         self._proved.pop(peer_id, None)
 
@@ -147,10 +147,10 @@ class LeaderReads:
         self._under_way.clear()
         self._waiting = []
         for on_index in answered:
-            on_index(CANNOT_SAY)
+            on_index(UNKNOWN_INDEX)
 
 
-def answer_probe(
+def respond_to_probe(
     guard: Guard, peer_id: str, message: ReadProbe, send: Callable[[str, Message], None]
 ) -> None:
     """A voter's answer to a leader's probe: proof, or the later term that it knows of."""
@@ -166,19 +166,19 @@ class PendingReads:
     def __init__(
         self,
         send: Callable[[str, Message], None],
-        ask_locally: Callable[[OnIndex], None],
+        request_locally: Callable[[OnIndex], None],
         term: Callable[[], int],
         first_request: int,
     ) -> None:
         self._send = send
-        self._ask_locally = ask_locally
+        self._request_locally = request_locally
         self._request = first_request
         self._term = term
         self._asking: dict[int, list[int]] = {}  # the reads of each question under way
         self._waiting: list[int] = []
         self._asked: str | None = None
         self._asked_in_term = 0
-        self._asked_at = self._ask_again_at = 0.0
+        self._asked_at = self._retry_at = 0.0
         self._to_apply: list[tuple[int, list[int]]] = []
         self.done: list[tuple[int, int]] = []  # (token, index) of reads that may be served now
 
@@ -197,7 +197,7 @@ class PendingReads:
     def is_backed_up(self) -> bool:
         """Whether reads wait for their question to be asked, or asked again soon."""
         return bool(self._waiting) or (
-            bool(self._asking) and self._ask_again_at < self._asked_at + RESEND_SECONDS
+            bool(self._asking) and self._retry_at < self._asked_at + RESEND_SECONDS
         )
 
     @property
@@ -226,12 +226,12 @@ class PendingReads:
             self._request += 1
             self._asking[self._request], self._waiting = self._waiting, []
             self._asked_in_term = self._term()
-        elif not self._asking or now < self._ask_again_at:
+        elif not self._asking or now < self._retry_at:
             return
-        self._asked, self._asked_at, self._ask_again_at = leader_id, now, now + RESEND_SECONDS
+        self._asked, self._asked_at, self._retry_at = leader_id, now, now + RESEND_SECONDS
         if leader_id == node_id:
             request = self._request
-            self._ask_locally(lambda index: self.on_answer(node_id, ReadAnswer(request, index)))
+            self._request_locally(lambda index: self.on_answer(node_id, ReadAnswer(request, index)))
         else:
             self._send(leader_id, ReadRequest(self._request, self._term()))
 
@@ -240,10 +240,10 @@ class PendingReads:
         if peer_id != self._asked or message.request > self._request:
             return
         answered = [request for request in self._asking if request <= message.request]
-        if message.index != CANNOT_SAY:
+        if message.index != UNKNOWN_INDEX:
             self._to_apply += [(message.index, self._asking.pop(request)) for request in answered]
         elif answered:
-            self._ask_again_at = self._asked_at + NOT_YET_SECONDS
+            self._retry_at = self._asked_at + NOT_YET_SECONDS
 
     def applied(self, index: int) -> None:
         """The state has moved to `index`."""

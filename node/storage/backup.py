@@ -87,10 +87,10 @@ class Restored(Struct, frozen=True):
     access: RestoredAccess
 
 
-def pieces(
+def chunks(
     head: BackupHead, frozen: FrozenState, keys: Sequence[BackupKey], archive: Iterable[bytes] = ()
 ) -> Iterator[bytes]:
-    """The file in pieces of some tens of KiB; an empty one says that looking took long enough. `archive` has the content of each segment."""
+    """The file in chunks of some tens of KiB; an empty one says that looking took long enough. `archive` has the content of each segment."""
     writer = _Writer(keys)
     yield from writer.begin(head, frozen)
     for _, data in zip(frozen.archive.segments, archive, strict=True):
@@ -106,8 +106,8 @@ async def stream(
 ) -> AsyncIterator[bytes]:
     """The same in a running member: the archive is read and sealed beside the event loop."""
     writer, view = _Writer(keys), frozen.archive
-    for piece in writer.begin(head, frozen):
-        yield piece
+    for chunk in writer.begin(head, frozen):
+        yield chunk
     del frozen  # while it lives, changes of the state cost memory
     for number in view.segments:
         yield await asyncio.to_thread(writer.add, await segment(view, number))
@@ -115,7 +115,7 @@ async def stream(
 
 
 class _Writer:
-    """Seals pieces, and keeps the two hashes that end the file."""
+    """Seals chunks, and keeps the two hashes that end the file."""
 
     def __init__(self, keys: Sequence[BackupKey]) -> None:
         assert keys, "a backup needs a key that can open it"
@@ -125,12 +125,12 @@ class _Writer:
 
     def begin(self, head: BackupHead, frozen: FrozenState) -> Iterator[bytes]:
         yield _MAGIC
-        for piece in chain((msgspec.msgpack.encode(head),), frozen.chunks()):
-            yield piece and self.add(piece)
+        for chunk in chain((msgspec.msgpack.encode(head),), frozen.chunks()):
+            yield chunk and self.add(chunk)
 
-    def add(self, piece: bytes) -> bytes:
-        self._content.add(piece)
-        frame = _frame(piece, self._keys)
+    def add(self, chunk: bytes) -> bytes:
+        self._content.add(chunk)
+        frame = _frame(chunk, self._keys)
         self._checksum.update(frame)
         return frame
 
@@ -140,8 +140,8 @@ class _Writer:
         return frame + _END + self._checksum.digest()
 
 
-def _frame(piece: bytes, keys: Sequence[BackupKey]) -> bytes:
-    sealed = seal(piece, keys)
+def _frame(chunk: bytes, keys: Sequence[BackupKey]) -> bytes:
+    sealed = seal(chunk, keys)
     return len(sealed).to_bytes(4, "little") + sealed
 
 
@@ -151,9 +151,9 @@ class _Content:
     def __init__(self) -> None:
         self._hash = blake2b(digest_size=_HASH_BYTES)
 
-    def add(self, piece: bytes) -> None:
-        self._hash.update(len(piece).to_bytes(4, "little"))
-        self._hash.update(piece)
+    def add(self, chunk: bytes) -> None:
+        self._hash.update(len(chunk).to_bytes(4, "little"))
+        self._hash.update(chunk)
 
     def digest(self) -> bytes:
         return self._hash.digest()
@@ -202,7 +202,7 @@ def is_format_0(path: Path) -> bool:
 
 
 def opens(path: Path, key: RecoveryKey) -> bool:
-    """Whether the file was encrypted for this key, judged by its first frame. Raises CorruptBackupError or OSError."""
+    """Whether the file was encrypted for this key, checked by its first frame. Raises CorruptBackupError or OSError."""
     try:
         key.open(next(_frames(path)))
     except RecoveryError:
@@ -219,11 +219,11 @@ def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
     check(path)  # first, because damage would look like another key
     content, opened, proofs = _Content(), [], b""
     try:
-        for piece, following in pairwise(map(key.open, _frames(path))):
-            content.add(piece)
+        for chunk, following in pairwise(map(key.open, _frames(path))):
+            content.add(chunk)
             proofs = following
-            if not piece.startswith(segments.MAGIC):
-                opened.append(piece)
+            if not chunk.startswith(segments.MAGIC):
+                opened.append(chunk)
     except RecoveryError as error:
         raise UnprovedBackupError(
             f"this recovery key does not open {path.name} ({error}): it was made for another key, or has "
@@ -247,7 +247,7 @@ def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
 def archive_of(path: Path, key: RecoveryKey, state: State) -> Iterator[bytes]:
     """The segments of a backup, one at a time, checked by the hashes in its proved state. Raises CorruptBackupError."""
     view = state.archive.view()
-    found = (piece for piece in map(key.open, _frames(path)) if piece.startswith(segments.MAGIC))
+    found = (chunk for chunk in map(key.open, _frames(path)) if chunk.startswith(segments.MAGIC))
     try:
         for number in view.segments:
             yield segments.checked(view, number, next(found, b""))

@@ -175,9 +175,9 @@ def _identity_text(seed: bytes) -> str:
     return _IDENTITY_MARK + "".join("QPZRY9X8GF2TVDW0S3JN54KHCE6MUA7L"[each] for each in data)
 
 
-def seal(piece: bytes, keys: Sequence[BackupKey]) -> bytes:
+def seal(chunk: bytes, keys: Sequence[BackupKey]) -> bytes:
     """Encrypt for all these keys: any one of their recovery keys opens it."""
     import pyrage
 
-    sealed: bytes = pyrage.encrypt(piece, [key.recipient for key in keys])
+    sealed: bytes = pyrage.encrypt(chunk, [key.recipient for key in keys])
     return sealed

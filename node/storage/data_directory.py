@@ -98,7 +98,7 @@ def read_identity(
     disk: Disk,
     cluster: str,
     node_id: str,
-    birth: ConfigurationAt,
+    initial_configuration: ConfigurationAt,
     make_incarnation: Callable[[], str] = random_incarnation,
 ) -> DiskIdentity:
     """Whose directory it is; written down when it is new. Raises StorageError for another member's or cluster's.
@@ -110,7 +110,9 @@ def read_identity(
             raise StorageError(f"the directory holds data but no {_IDENTITY}; its owner is unknown")
         # Before the identity, so that a member without a journal is distinguished from one that has lost it.
         mark_last(disk, last_marked(disk), 0)
-        return _write_identity(disk, DiskIdentity(_VERSION, cluster, node_id, make_incarnation(), birth))
+        return _write_identity(
+            disk, DiskIdentity(_VERSION, cluster, node_id, make_incarnation(), initial_configuration)
+        )
     identity = _parsed(disk.read(_IDENTITY))
     if (identity.cluster, identity.node_id) != (cluster, node_id):
         raise StorageError(
@@ -118,9 +120,11 @@ def read_identity(
             f"not to {node_id} of {cluster}"
         )
     _write_identity(disk, identity)
-    if birth.index == 0 == identity.birth.index and _voters(birth) == _voters(identity.birth):
+    if initial_configuration.index == 0 == identity.birth.index and _voters(initial_configuration) == _voters(
+        identity.birth
+    ):
         # Until the founding configuration is in the log, members are where cluster.yml says: they may have moved since.
-        return msgspec.structs.replace(identity, birth=birth)
+        return msgspec.structs.replace(identity, birth=initial_configuration)
     return identity
 
 
@@ -139,9 +143,13 @@ def needs_migration(folder: Path) -> bool:
         return False
 
 
-def write_identity(disk: Disk, cluster: str, member: MemberEntry, birth: ConfigurationAt) -> DiskIdentity:
+def write_identity(
+    disk: Disk, cluster: str, member: MemberEntry, initial_configuration: ConfigurationAt
+) -> DiskIdentity:
     """Assign the directory to a member that was given its initial configuration."""
-    return _write_identity(disk, DiskIdentity(_VERSION, cluster, member.id, member.incarnation, birth))
+    return _write_identity(
+        disk, DiskIdentity(_VERSION, cluster, member.id, member.incarnation, initial_configuration)
+    )
 
 
 def _parsed(raw: bytes) -> DiskIdentity:
@@ -180,11 +188,11 @@ def _write_identity(disk: Disk, identity: DiskIdentity) -> DiskIdentity:
     return identity
 
 
-def _refuse_other_voters(born_with: list[str], named: ConfigurationAt) -> None:
-    if born_with != _voters(named):
+def _refuse_other_voters(bootstrapped_with: list[str], named: ConfigurationAt) -> None:
+    if bootstrapped_with != _voters(named):
         # Members that count different majorities could each confirm without the other.
         raise StorageError(
-            f"the cluster was bootstrapped with {', '.join(born_with)} and cluster.yml names {', '.join(_voters(named))}: "
+            f"the cluster was bootstrapped with {', '.join(bootstrapped_with)} and cluster.yml names {', '.join(_voters(named))}: "
             "editing the file does not change the members. Put the nodes back as they were"
         )
 
@@ -195,7 +203,7 @@ def check_members(opened: Opened, identity: DiskIdentity, named: ConfigurationAt
     Raises StorageError while cluster.yml still counts (nothing founded in snapshot or log) and names other voters than at bootstrap.
     """
     latest = opened.journal.membership
-    if not latest.configuration.founded:
+    if not latest.configuration.has_cluster_id:
         _refuse_other_voters(_voters(identity.birth), named)
         return ""
     if named.index:
@@ -219,7 +227,7 @@ def refuse_unknown_address(opened: Opened, node_id: str, raft: str, api: str) ->
     """
     latest = opened.journal.membership.configuration
     member = latest.by_id.get(node_id)
-    if not latest.founded or member is None:
+    if not latest.has_cluster_id or member is None:
         return
     if (_port(member.raft), _port(member.api)) != (_port(raft), _port(api)):
         raise StorageError(

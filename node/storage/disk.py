@@ -59,7 +59,7 @@ class Disk(Protocol):
         ...
 
     def read(self, name: str, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:
-        """Content of a file, or a piece of it."""
+        """Content of a file, or a chunk of it."""
         ...
 
     def create(self, name: str, zeroed_bytes: int = 0) -> File:

@@ -35,7 +35,7 @@ class Measured(NamedTuple):
     snapshot_bytes: int
 
 
-class Room:
+class DiskSpace:
     """One member's own disk, as of the last `note`. Nothing but `measure` asks the disk: a file system that hangs must not hold up the loop."""
 
     def __init__(
@@ -55,7 +55,7 @@ class Room:
         return Measured(self._disk.free_bytes(), sum(map(self._disk.size_bytes, last)))
 
     def note(self, measured: Measured) -> None:
-        """Judge what was measured; losing the reserve is an alarm."""
+        """Check what was measured; losing the reserve is an alarm."""
         self._measured = measured
         was_low = self.low
         self.low = measured.free_bytes < self.reserve_bytes * (REGAINED if was_low else 1)

@@ -100,10 +100,10 @@ class DiskWatch:
         self._awake_seconds += passed if passed < HEARD_SECONDS else HEARD_SECONDS
         self._checked_at = now
         if self._frames and self.silent_seconds > self._limits.sync_seconds:
-            raise _no_answer(self._limits.sync_seconds)
+            raise _timeout_error(self._limits.sync_seconds)
         if self._calls and self._awake_seconds - min(self._calls.values()) > self._limits.call_seconds:
-            raise _no_answer(self._limits.call_seconds)
+            raise _timeout_error(self._limits.call_seconds)
 
 
-def _no_answer(seconds: float) -> TimeoutError:
+def _timeout_error(seconds: float) -> TimeoutError:
     return TimeoutError(errno.ETIMEDOUT, f"a call has not returned for {seconds:g} s")

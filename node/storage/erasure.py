@@ -3,7 +3,7 @@
 The state forgets a person in one entry of the log. Journal and snapshots from before still hold name, addresses and password hash. So some time
 after an erasure each member writes a snapshot, begins its journal anew from there, and removes everything older (`node.pipeline`).
 
-- **Batching.** That happens FORGET_AFTER_MS after the first erasure that the disk still remembers, for all that have come until then:
+- **Batching.** That happens PURGE_AFTER_MS after the first erasure that the disk still remembers, for all that have come until then:
   however many accounts are erased, a member writes at most one such snapshot in nearly that time.
 - **In-flight requests.** Requests of that person may reach the log behind the erasure; they are refused there, and hold what was typed.
   None is left after SETTLED_MS. A snapshot ends with two entries of the log, and the journal begins with the same two, so both must be
@@ -27,12 +27,12 @@ from deskraft.statemachine.state import State
 if TYPE_CHECKING:
     from deskraft.node.raft.core import Core
 
-FORGET_AFTER_MS = 30 * 60_000
+PURGE_AFTER_MS = 30 * 60_000
 FORGOTTEN_WITHIN_MS = 60 * 60_000  # what people are promised
 _PREFIX, _SUFFIX = "forgotten-", ".mark"
 
 
-class Forgetting:
+class ErasureTracker:
     """Completed and pending erasures on one disk."""
 
     def __init__(self, disk: Disk) -> None:
@@ -55,7 +55,7 @@ class Forgetting:
         first_ms = self._first_ms(core.state)
         return (
             first_ms is not None
-            and core.now_ms() >= first_ms + FORGET_AFTER_MS
+            and core.now_ms() >= first_ms + PURGE_AFTER_MS
             and not core.state.accounts.erasing
             and settled_ms(core.journal, core.state, core.applied_index) >= first_ms
         )

@@ -5,7 +5,7 @@ carries out what it gets, and gives the *report* that comes back to the owner, w
 `node.storage.writer_thread`, in the simulation virtual time (`scripts/tools/simulator/member.py`).
 
 Invariants.
-- One piece is under way at a time, and pieces are taken in the order in which they were submitted.
+- One chunk is under way at a time, and chunks are taken in the order in which they were submitted.
 - `on_synced(number)` is called when every frame up to that number is durable.
 - The first error of a frame, and an `OSError` of a task, is final: nothing is taken after it, because a file whose sync has failed can no
   longer be relied upon. `on_failed` is called once, and stops the member (`node.pipeline.Pipeline.fail`).
@@ -23,7 +23,7 @@ from deskraft.node.storage.wal import SegmentedLog
 GROUP_BYTES = 3 << 19  # so many bytes of waiting payloads are joined into one frame, and one write
 
 Report = Callable[[], None]
-Piece = Callable[[], Report]  # blocks on the disk; never raises
+Chunk = Callable[[], Report]  # blocks on the disk; never raises
 
 
 class _Frame(NamedTuple):
@@ -70,7 +70,7 @@ class GroupCommit:
         """Have a task done after the frames submitted so far; `done` is reported with its exception, if any."""
         self._waiting.append(_Task(task, done))
 
-    def take(self) -> Piece | None:
+    def take(self) -> Chunk | None:
         """The next piece of work; None when nothing waits, or something has failed."""
         if self._failed or not self._waiting:
             return None

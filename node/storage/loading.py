@@ -66,11 +66,11 @@ def load(
     """Everything, in the calling thread. Raises StorageError or OSError, and holds nothing then."""
     disk = RealDisk(data_dir)
     try:
-        identity = data_directory.read_identity(disk, config.cluster, node_id, config.birth)
+        identity = data_directory.read_identity(disk, config.cluster, node_id, config.initial_configuration)
         progress.begin(disk)
         opened = data_directory.open_storage(disk, identity, versions=versions)
         try:
-            warning = data_directory.check_members(opened, identity, config.birth)
+            warning = data_directory.check_members(opened, identity, config.initial_configuration)
             own = config.nodes[node_id]
             data_directory.refuse_unknown_address(opened, node_id, own.raft, own.api)
         except StorageError:

@@ -2,7 +2,7 @@
 
 **Nobody of the old cluster can join.** The new one is given a founding name and incarnations of its own, written into its first
 configuration here and not by its first leader: so from its first moment it refuses members of the old cluster, and of any other
-restore or recovery (`node.raft.membership.judge`). All its directories are made at once, because they must share them.
+restore or recovery (`node.raft.membership.check_admission`). All its directories are made at once, because they must share them.
 
 **Its log goes on far away.** What the old cluster did after that state is forgotten here and remembered by clients. Indexes begin
 at the next multiple of INDEX_STRIDE, so that no revision, event id or receipt ever names two changes; and the digest's chain
@@ -74,7 +74,7 @@ def make_members(
 
     Raises StorageError or OSError; then some of the folders may have been made.
     """
-    founding = data_directory.random_incarnation()
+    cluster_id = data_directory.random_incarnation()
     entries = tuple(
         MemberEntry(
             node_id,
@@ -86,12 +86,12 @@ def make_members(
         for node_id in sorted(folders)
     )
     index = (origin.index // INDEX_STRIDE + 1) * INDEX_STRIDE
-    configuration = Configuration(founding, entries)
+    configuration = Configuration(cluster_id, entries)
     last: Entry = (ENTRY_PREFIX[:1] + encode_entry(configuration), index, origin.term + 1)
     begin = SnapshotHead((NO_OP, index - 1, origin.term), last, ConfigurationAt(index, configuration))
     if not origin.keeps_sessions:
         _end_sessions(state, origin.cause)
-    _link_digest(state, founding)
+    _link_digest(state, cluster_id)
     now_ms = time.time_ns() // 1_000_000  # the time of the log stands still since its last entry
     audit.record(state, index, 0, "", origin.act, config.cluster, origin.detail, now_ms)
     for position, (act, subject, detail) in enumerate(origin.notes, start=1):
@@ -103,7 +103,7 @@ def make_members(
                 segments.write(disk, number, data)
     for entry in entries:
         make_member(folders[entry.id], config.cluster, entry, begin, state)
-    return Made(founding, index)
+    return Made(cluster_id, index)
 
 
 def _end_sessions(state: State, cause: Cause) -> None:
@@ -114,10 +114,10 @@ def _end_sessions(state: State, cause: Cause) -> None:
     state.signing_keys = [structs.replace(key, secret=b"") for key in state.signing_keys[-1:]]
 
 
-def _link_digest(state: State, founding: str) -> None:
+def _link_digest(state: State, cluster_id: str) -> None:
     """Give the digest's chain the link that names the new cluster."""
     link = blake2b(state.digest, digest_size=len(state.digest), person=_PERSON)
-    link.update(founding.encode())
+    link.update(cluster_id.encode())
     state.digest = link.digest()
 
 

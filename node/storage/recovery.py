@@ -1,6 +1,6 @@
 """Recovery from permanent quorum loss: builds a new cluster from the surviving disks.
 
-**Which survivor.** The one whose log ends with the highest term, and of these the longest: the order by which Raft's voters judge candidates
+**Which survivor.** The one whose log ends with the highest term, and of these the longest: the order by which Raft's voters check candidates
 (Ongaro & Ousterhout 2014, 5.4.1). It has everything that any survivor knows to be confirmed. Its files are replayed and proved first
 (`node.storage.verify`); those with a fault are left out. A damaged segment of the archive is taken from another survivor.
 If none has it, the new cluster starts without that file, until an operator brings a copy or gives the segment up.
@@ -102,8 +102,8 @@ def best_survivor(
             best, skipped = replayed, failures
     if best is None:
         raise UnfitError("none of these folders can be relied on", examined)
-    compare(sound := [each for each in examined if each.proved])
-    if not all(each.proved for each in sound):
+    compare(intact := [each for each in examined if each.proved])
+    if not all(each.proved for each in intact):
         raise UnfitError(
             "these members contradict each other: choose one of them, and pass only its folder", examined
         )

@@ -47,9 +47,9 @@ def access_in(state: State) -> RestoredAccess:
     return RestoredAccess(
         sorted(who(user.id) for user in accounts.users.values() if user.role == "admin" and user.login_key),
         sorted(
-            f"{who(user_id)}: {', '.join(standing.staff_of)}"
-            for user_id, standing in accounts.standings.items()
-            if standing.staff_of
+            f"{who(user_id)}: {', '.join(account_status.staff_of)}"
+            for user_id, account_status in accounts.statuses.items()
+            if account_status.staff_of
         ),
         sorted(
             f"{who(feed.user_id)}: {_place(feed.space_id, feed.seat_id) or 'own bookings'}{', with names' if feed.names else ''}"

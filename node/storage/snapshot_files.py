@@ -2,7 +2,7 @@
 
 A file `snapshot-<index>.dsk` is a header of our own (which log entries it ends with, and the configuration in force there) and the state
 machine's own checksummed stream. It is written under another name, synced, renamed, and the directory synced: a name without `.part` is a
-whole file. A frozen view is encoded in pieces of 64 KiB, so the event loop is never held for longer than one, and written on another thread.
+whole file. A frozen view is encoded in chunks of 64 KiB, so the event loop is never held for longer than one, and written on another thread.
 
 The configuration is in the header because the entry that carried it goes with the journal before the snapshot (Ongaro's thesis, 4.1 and 5.1).
 
@@ -81,7 +81,7 @@ def remove_unfinished(disk: Disk) -> None:
 
 
 class SnapshotWriter:
-    """One snapshot in the making: write each `next_piece` until there is none, then `publish`. All but `next_piece` blocks on the disk."""
+    """One snapshot in the making: write each `next_chunk` until there is none, then `publish`. All but `next_chunk` blocks on the disk."""
 
     def __init__(self, disk: Disk, head: SnapshotHead, frozen: FrozenState) -> None:
         self.head = head
@@ -96,18 +96,18 @@ class SnapshotWriter:
         )
 
     def write(self, data: bytes) -> None:
-        """Add a piece to the file."""
+        """Add a chunk to the file."""
         self._file.write(data, self._offset)
         self._offset += len(data)
 
-    def next_piece(self) -> bytes | None:
+    def next_chunk(self) -> bytes | None:
         """Encode the next one. None: that was all; an empty one: there was looking to do, and nothing to write yet."""
         return next(self._chunks, None)
 
     def write_all(self) -> None:
         """Write what is left."""
-        while (piece := self.next_piece()) is not None:
-            self.write(piece)
+        while (chunk := self.next_chunk()) is not None:
+            self.write(chunk)
 
     def publish(self) -> str:
         """Make the file durable and give it its name."""
@@ -148,15 +148,15 @@ def _load(disk: Disk, name: str, suffix: str, versions: range) -> tuple[Snapshot
     head = SnapshotHead(*_head_decoder.decode(header))
     if head.last_index != index_of(name):
         raise ValueError(f"it ends at entry {head.last_index}")
-    state = restore(_pieces(disk, name + suffix, 16 + length), versions)
+    state = restore(_chunks(disk, name + suffix, 16 + length), versions)
     return head, state
 
 
-def _pieces(disk: Disk, name: str, offset: int) -> Iterator[bytes]:
-    freeze_new_tables()  # the first piece is asked for when there are some
-    while piece := disk.read(name, offset, READ_BYTES):
-        offset += len(piece)
-        yield piece
+def _chunks(disk: Disk, name: str, offset: int) -> Iterator[bytes]:
+    freeze_new_tables()  # the first chunk is asked for when there are some
+    while chunk := disk.read(name, offset, READ_BYTES):
+        offset += len(chunk)
+        yield chunk
 
 
 class SnapshotReceiver:
@@ -177,7 +177,7 @@ class SnapshotReceiver:
         return self.offset_bytes >= self.size_bytes
 
     def write(self, offset_bytes: int, data: bytes) -> None:
-        """A piece; one that does not continue what is here is ignored."""
+        """A chunk; one that does not continue what is here is ignored."""
         if offset_bytes == self.offset_bytes:
             self._file.write(data, offset_bytes)
             self.offset_bytes += len(data)

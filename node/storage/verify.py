@@ -119,7 +119,7 @@ class StepFailedError(Exception):
 
 
 def examine_backup(path: Path, key: RecoveryKey | None) -> Examined:
-    """Open a backup, prove who made it, and judge the state in it; without a key only whether it is undamaged."""
+    """Open a backup, prove who made it, and check the state in it; without a key only whether it is undamaged."""
     examined = Examined(str(path))
     try:
         if key is None:
@@ -255,7 +255,7 @@ def _examine_archive(
         try:
             folder, rows = Path(examined.subject), segments.load(disk, view, number)
         except segments.DamagedSegmentError as error:
-            if (copy := _sound_copy(others, view, number)) is None:
+            if (copy := _intact_copy(others, view, number)) is None:
                 damage.append(
                     f"{error}: a running member fetches it from the others. {segments.last_resort(number)}"
                 )
@@ -275,7 +275,7 @@ def _examine_archive(
     return folders
 
 
-def _sound_copy(folders: Sequence[Path], view: ArchiveView, segment: int) -> tuple[Path, list[Row]] | None:
+def _intact_copy(folders: Sequence[Path], view: ArchiveView, segment: int) -> tuple[Path, list[Row]] | None:
     for folder in folders:
         # Faults of that folder are reported by its own check.
         with suppress(StorageError, OSError), ReadOnlyDisk(folder) as disk:
@@ -301,7 +301,7 @@ class _Replay:
     def reach(self, name: str, head: SnapshotHead, state: State) -> None:
         """Go on to a snapshot and compare; begin there when the journal does not lead to it."""
         examined, journal = self._examined, self._journal
-        self._judge(name, state)
+        self._check(name, state)
         connects = journal.term_at(head.last_index) == head.last[2] and journal.first_index <= self._at + 1
         if self._begun and connects and self._at <= head.last_index:
             self._advance(head.last_index)
@@ -332,7 +332,7 @@ class _Replay:
         """Go on to the journal's end."""
         self._advance(self._journal.last_index)
         self._keep_promises()
-        self._judge("the journal's end", self.state)
+        self._check("the journal's end", self.state)
 
     def _advance(self, index: int) -> None:
         for at in range(self._at + 1, index + 1):
@@ -395,7 +395,7 @@ class _Replay:
         self.gone |= self._bookings - state.bookings.by_id.keys()
         faults += _shortened(lost)
 
-    def _judge(self, where: str, state: State) -> None:
+    def _check(self, where: str, state: State) -> None:
         self._examined.faults += _shortened([f"{where}: {fault}" for fault in faults_of_state(state)])
 
 

@@ -66,8 +66,8 @@ def encode_frame(sequence: int, payload: bytes) -> bytes:
     """One frame as it stands on disk: whole sectors."""
     body = _HEADER_BODY.pack(_MAGIC, sequence, len(payload), zlib.crc32(payload))
     frame = body + zlib.crc32(body).to_bytes(4, "little") + payload
-    pieces = [SECTOR_MARK + frame[at : at + _SHARE_BYTES] for at in range(0, len(frame), _SHARE_BYTES)]
-    return b"".join(pieces).ljust(len(pieces) * SECTOR_BYTES, b"\0")
+    chunks = [SECTOR_MARK + frame[at : at + _SHARE_BYTES] for at in range(0, len(frame), _SHARE_BYTES)]
+    return b"".join(chunks).ljust(len(chunks) * SECTOR_BYTES, b"\0")
 
 
 def frame_size_bytes(payload_bytes: int) -> int:

@@ -68,9 +68,9 @@ class JournalWriter:
 
     def _run(self) -> None:
         while self._more.get():
-            while (piece := self._commits.take()) is not None:
+            while (chunk := self._commits.take()) is not None:
                 before = self._commits.sync_seconds
-                self._report(piece())
+                self._report(chunk())
                 if seconds := self._commits.sync_seconds - before:
                     self.timed(seconds)
 

@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.tls import TlsConfig
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 
 WARN_SECONDS = 14 * 86_400  # before expiry; automatic renewal happens earlier
 MAX_FLIGHTS = 4  # of messages in a handshake, one side after the other
@@ -54,7 +54,7 @@ class Certificates(NamedTuple):
 
     @classmethod
     def load(cls, config: Config, node_id: str) -> Certificates:
-        """Read the files that cluster.yml names. Raises `Mistake`."""
+        """Read the files that cluster.yml names. Raises `ConfigValueError`."""
         api = None if config.tls is None else _for_clients(config.tls.of(node_id))
         host = config.nodes[node_id].raft_host
         peers = None if config.peer_tls is None else _for_members(config.peer_tls.of(node_id), host)
@@ -121,13 +121,13 @@ def _for_members(files: TlsConfig, host: str) -> Certificate:
         try:
             context.load_verify_locations(files.ca_file)
         except OSError as error:
-            raise Mistake("peer_tls.ca_file", _unreadable(files.ca_file, error)) from None
+            raise ConfigValueError("peer_tls.ca_file", _unreadable(files.ca_file, error)) from None
     server.num_tickets = 0  # no session resumption: every link does a full handshake
     certificate = Certificate("peer_tls", server, client, ends_at, files.mode == "require")
     if why := _refused_because(server, client, host):
         text = f"the other members refuse it: {why}"
         if certificate.required:
-            raise Mistake("peer_tls.cert_file", text)
+            raise ConfigValueError("peer_tls.cert_file", text)
         log.warning("peer_tls.cert_file: %s; until it is renewed this node's links are unencrypted", text)
     return certificate
 
@@ -140,21 +140,23 @@ def _context(protocol: int, key: str, files: TlsConfig) -> tuple[Context, float]
     context = Context(protocol)
     try:
         if files.key_file.stat().st_mode & 0o007:
-            raise Mistake(f"{key}.key_file", f"it is world-readable; run: chmod o-rwx {files.key_file}")
+            raise ConfigValueError(
+                f"{key}.key_file", f"it is world-readable; run: chmod o-rwx {files.key_file}"
+            )
     except OSError as error:
-        raise Mistake(f"{key}.key_file", _unreadable(files.key_file, error)) from None
+        raise ConfigValueError(f"{key}.key_file", _unreadable(files.key_file, error)) from None
     try:
         certificate = x509.load_pem_x509_certificate(files.cert_file.read_bytes())  # the first: ours
     except OSError as error:
-        raise Mistake(f"{key}.cert_file", _unreadable(files.cert_file, error)) from None
+        raise ConfigValueError(f"{key}.cert_file", _unreadable(files.cert_file, error)) from None
     except ValueError:
-        raise Mistake(
+        raise ConfigValueError(
             f"{key}.cert_file", f"there is no certificate in {files.cert_file} (PEM expected)"
         ) from None
     try:  # without a password OpenSSL would ask for it on the terminal
         context.load_cert_chain(files.cert_file, files.key_file, password="")
     except OSError as error:  # ssl.SSLError is one
-        raise Mistake(f"{key}.key_file", _unreadable(files.key_file, error)) from None
+        raise ConfigValueError(f"{key}.key_file", _unreadable(files.key_file, error)) from None
     context.shown = certificate.fingerprint(SHA256())
     return context, certificate.not_valid_after_utc.timestamp()
 

@@ -173,7 +173,7 @@ class AcceptedLink(asyncio.Protocol):
             return
         try:
             if answer := self._end.received(data):
-                self._answer(answer)
+                self._respond(answer)
             self._read_frames()
         except UnauthenticatedPeerError:
             self._owner.handshake_refused()
@@ -181,7 +181,7 @@ class AcceptedLink(asyncio.Protocol):
         except LinkError as error:
             self.close(str(error))
 
-    def _answer(self, answer: bytes) -> None:
+    def _respond(self, answer: bytes) -> None:
         assert self.transport is not None
         assert self._end.verdict is not None
         if self.sealed and not self._owner.may_be(self.introduction, self._certificate):

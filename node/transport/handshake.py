@@ -4,7 +4,7 @@
     listener -> dialler    length u16 | answer: nonce, verdict | MAC over hello and answer
     dialler  -> listener   frames: length u32 | MAC (16) over counter and payload | payload; the first one is empty
 
-The listener judges the introduction (`node.raft.membership`, `node.raft.program`). A refusal is authenticated as a welcome is, because a member
+The listener checks the introduction (`node.raft.membership`, `node.raft.program`). A refusal is authenticated as a welcome is, because a member
 may stop for it: its MAC covers the nonce that the dialler has just made, so nobody can repeat or invent one. After a refusal the listener closes.
 
 Frame keys come from both nonces, so nothing recorded earlier is of use: an attacker who replays a hello learns a verdict, cannot make the
@@ -53,13 +53,13 @@ class UnauthenticatedPeerError(LinkError):
 
 @dataclass(frozen=True)
 class Party:
-    """One member, as its links need it. `introduce` is asked at each dial, `judge` for each member that dials us."""
+    """One member, as its links need it. `introduce` is asked at each dial, `check_admission` for each member that dials us."""
 
     cluster: str
     node_id: str
     secret: Keyring
     introduce: Callable[[], Introduction]
-    judge: Callable[[Introduction], Verdict]
+    check_admission: Callable[[Introduction], Verdict]
 
 
 class Hello(msgspec.Struct, array_like=True, frozen=True, forbid_unknown_fields=True):
@@ -201,7 +201,7 @@ class Listener:
         hello = self._verified(raw, mac)
         del self._buffer[: 2 + len(raw) + len(mac)]
         self.introduction = hello.introduction
-        self.verdict = self._party.judge(hello.introduction)
+        self.verdict = self._party.check_admission(hello.introduction)
         answer = msgspec.msgpack.encode(HelloReply(self._nonce, self.verdict))
         if not self.verdict.code:
             self._key = _FrameKey(self._derive(_SESSION, hello.kid), raw, answer)

@@ -1,6 +1,6 @@
 """A full mesh of peer links: one TCP connection in each direction (`node.transport.connection`).
 
-`set_peers` sets whom to dial, from the current configuration. `judge` decides whom to admit: at the hello, at
+`set_peers` sets whom to dial, from the current configuration. `check_admission` decides whom to admit: at the hello, at
 the first frame, and after each configuration change (`rejudge`). An admitted peer that is not on the dial
 list has a newer configuration. It is dialled at its advertised address while its own link is up.
 
@@ -74,7 +74,7 @@ class Mesh:
         listen: Address,
         secret: Keyring,
         introduce: Callable[[], Introduction],
-        judge: Callable[[Introduction], Verdict],
+        check: Callable[[Introduction], Verdict],
         on_frame: Callable[[str, bytes], None],
         on_up: Callable[[str], None],
         on_down: Callable[[str], None],
@@ -84,7 +84,7 @@ class Mesh:
         certificate: Certificate | None = None,
     ) -> None:
         self.node_id = node_id
-        self.party = Party(cluster, node_id, secret, introduce, judge)
+        self.party = Party(cluster, node_id, secret, introduce, check)
         self.on_frame = on_frame
         self._on_up = on_up
         self._on_down = on_down
@@ -204,10 +204,10 @@ class Mesh:
     def rejudge(self) -> None:
         """After a configuration change, close the links of excluded peers. They get the verdict when they redial."""
         for link in list(self._accepted.values()):
-            self._judge_again(link)
+            self._recheck(link)
 
-    def _judge_again(self, link: AcceptedLink) -> bool:
-        verdict = self.party.judge(link.introduction)
+    def _recheck(self, link: AcceptedLink) -> bool:
+        verdict = self.party.check_admission(link.introduction)
         if verdict.code:
             self.note_refusal(link.introduction, verdict)
             link.close(_REFUSALS.get(verdict.code, verdict.code))
@@ -228,7 +228,7 @@ class Mesh:
             if peer_id not in self._dialling:
                 self._dialling[peer_id] = _Dialling(self, peer_id, address)
 
-    def said_by(self, peer_id: str) -> Address | None:
+    def advertised_address(self, peer_id: str) -> Address | None:
         """The advertised address of a peer with an inbound link."""
         link = self._accepted.get(peer_id)
         return None if link is None else parse_address(link.introduction.raft)
@@ -318,12 +318,12 @@ class Mesh:
             )
 
     def accepted_up(self, peer_id: str, link: AcceptedLink) -> None:
-        """A peer's link is authenticated; a newer one replaces an older. It is judged once more: the handshake took its time."""
+        """A peer's link is authenticated; a newer one replaces an older. It is checked once more: the handshake took its time."""
         self._unauthenticated.pop(link, None)
         if self.must_be_sealed and not link.sealed:  # it began before that was so
             link.close("it is not encrypted")
             return
-        if not self._judge_again(link):
+        if not self._recheck(link):
             return
         older = self._accepted.get(peer_id)
         self._accepted[peer_id] = link
@@ -390,7 +390,7 @@ class _Dialling:
             link = await self._dial()
             if link is not None:
                 deadline = asyncio.get_running_loop().call_later(
-                    HANDSHAKE_SECONDS, self._give_up_unless_answered, link
+                    HANDSHAKE_SECONDS, self._give_up_on_timeout, link
                 )
                 try:
                     await link.closed
@@ -457,10 +457,10 @@ class _Dialling:
             or self._attempts % 2
         ):
             return self.address
-        return self._mesh.said_by(self._peer_id) or self.address
+        return self._mesh.advertised_address(self._peer_id) or self.address
 
     @staticmethod
-    def _give_up_unless_answered(link: DialledLink) -> None:
+    def _give_up_on_timeout(link: DialledLink) -> None:
         if link.verdict is None:
             link.abort()
 

@@ -1,6 +1,6 @@
 """Constants of size and batch, made so small that "it takes several entries, batches, pages" is ordinary.
 
-With the sizes of the product a test meets the first piece of everything and never the second, which is where defects sit that nobody sees. So a share
+With the sizes of the product a test meets the first chunk of everything and never the second, which is where defects sit that nobody sees. So a share
 of the simulated worlds has sizes of 1, 2 and 3 (`Settings.small_limits`), and so have random logs (`tests/statemachine/test_small_limits.py`).
 Nothing of this can be switched on in the product: names of modules are replaced for the length of a block.
 """
@@ -16,10 +16,10 @@ from typing import Final
 
 ROOMS: Final = ("deskraft.statemachine.", "deskraft.node.")
 SIZES: Final = (1, 2, 3)
-PIECE_SHARE: Final = 0.7
+CHUNK_SHARE: Final = 0.7
 
 # How much is done at once; the rest is done later. Whatever they are, the outcome is the same.
-PIECES: Final[Mapping[str, tuple[int, ...]]] = {
+CHUNKS: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.node.raft.core.APPLY_COMMANDS_PER_STEP": SIZES,
     "deskraft.node.raft.core.MAX_ENTRIES_IN_FLIGHT": SIZES,
     "deskraft.node.delivery.sink_scheduler.LAZY_EVENTS": SIZES,
@@ -74,11 +74,11 @@ TINY_BUDGET: Final[Mapping[str, int]] = {
 }
 
 
-def drawn_limits(dice: random.Random, share: float) -> dict[str, int]:
+def drawn_limits(rng: random.Random, share: float) -> dict[str, int]:
     """With a probability of `share` most of PIECES, each at one of its sizes; else none."""
-    if dice.random() >= share:
+    if rng.random() >= share:
         return {}
-    return {name: dice.choice(sizes) for name, sizes in PIECES.items() if dice.random() < PIECE_SHARE}
+    return {name: rng.choice(sizes) for name, sizes in CHUNKS.items() if rng.random() < CHUNK_SHARE}
 
 
 @contextmanager

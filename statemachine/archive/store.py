@@ -96,7 +96,7 @@ class Positions:
         known = self.counts.get(user_id) or ArchivedCount(user_id, 0, 0)
         self.counts[user_id] = ArchivedCount(user_id, known.count + 1, max(known.until_cell, end_cell))
 
-    def forget(self, user_id: str, ids: Iterable[str]) -> None:
+    def purge(self, user_id: str, ids: Iterable[str]) -> None:
         """The user is erased."""
         self.counts.pop(user_id, None)
         for each in ids:
@@ -216,7 +216,7 @@ class ArchiveStore:
         oldest = (now_cell - USAGE_KEPT_CELLS) // USAGE_PERIOD_CELLS
         self.usage = {period: rows for period, rows in self.usage.items() if period >= oldest}
 
-    def forget_usage(self, user_id: str, space_ids: Iterable[str]) -> None:
+    def purge_usage(self, user_id: str, space_ids: Iterable[str]) -> None:
         """The user is erased."""
         for space_id in space_ids:
             for period in self.usage:

@@ -54,7 +54,7 @@ def restart_approval(tables: Tables, booking_id: str) -> bool:
         return False
     grid = DayGrid("", booking.end_cell - booking.start_cell, ())
     place = BookSeat(booking.id, booking.space_id, booking.seat_id, booking.start_cell, 1, grid)
-    due_ms = policies.answer_due_ms(tables, booking.user_id, booking.user_id, place)
+    due_ms = policies.approval_due_ms(tables, booking.user_id, booking.user_id, place)
     if not due_ms:  # approval is no longer required there, but this request still needs its answer
         last_cell = booking.start_cell if booking.start_cell * CELL_MS > tables.now_ms else booking.end_cell
         due_ms = min(tables.now_ms + request.due_ms - placed_at_ms(tables, booking), last_cell * CELL_MS)

@@ -1,15 +1,15 @@
 """The one decision: may this person have this seat at this time, given what they hold?
 
 Booking, moving, baskets, series, the waitlist, imports, suggestions, alternatives and availability all ask `decide`, so what is offered
-can be booked. It judges the difference between before and after, in this order:
+can be booked. It checks the difference between before and after, in this order:
 
 1. the place: it exists, is open and is not past (`bookings/placement.py`), and is not hidden (`hidden_seats.py`);
 2. what a change gives up: the cancellation cutoff;
-3. the seat: who may sit there (`seat_breach`), and a room's capacity and gap (`rooms/limits.py`);
+3. the seat: who may sit there (`check_seat`), and a room's capacity and gap (`rooms/limits.py`);
 4. what the person gains: the limits of their policy (`personal_limits.py`);
 5. what it costs: their passes (`passes/charging.py`), which bind a member even when an administrator books for them.
 
-A new rule that differs from seat to seat belongs in `seat_breach`, and any other in `personal_limits.CHECKS`. Whether somebody else has the
+A new rule that differs from seat to seat belongs in `check_seat`, and any other in `personal_limits.CHECKS`. Whether somebody else has the
 seat is left to occupancy (`placement.claim`). `decide` changes nothing, so reads call it too, with a context of their own.
 """
 
@@ -30,7 +30,7 @@ from deskraft.statemachine.booking.bookings.placement import (
 )
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.transaction import Transaction
-from deskraft.statemachine.booking.policies import DECISION_VERSION, Breach, covers
+from deskraft.statemachine.booking.policies import DECISION_VERSION, LimitViolation, covers
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Code
@@ -38,7 +38,7 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Limit, ZoneRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-Denial = tuple[Code, Limit | None]  # without a limit: nobody may have the place
+Violation = tuple[Code, Limit | None]  # without a limit: nobody may have the place
 
 
 class Request(Struct, frozen=True):
@@ -51,12 +51,12 @@ class Request(Struct, frozen=True):
     leaving: Booking | None = None  # The booking that moves there.
     pending_items: Sequence[BookSeat] = ()  # What the same command books before it.
     trial: Transaction | None = None  # It has paid for the pending items, and pays for this one.
-    any_seat: bool = False  # The desk stands for all; the caller asks `seat_breach` and a `Payer` about each.
+    any_seat: bool = False  # The desk stands for all; the caller asks `check_seat` and a `Payer` about each.
     exempt: bool = False  # The actor is known to be an administrator, and the caller handles the passes.
-    asker_id: str = ""  # Who gets the response, when not the actor.
+    requester_id: str = ""  # Who gets the response, when not the actor.
 
 
-def decide(tables: Tables, context: ApplyContext, request: Request) -> Denial | None:
+def decide(tables: Tables, context: ApplyContext, request: Request) -> Violation | None:
     """Why the request must be rejected, or None."""
     actor_id, want, for_user_id, leaving = (
         request.actor_id,
@@ -71,14 +71,14 @@ def decide(tables: Tables, context: ApplyContext, request: Request) -> Denial | 
     )
     if tables.spaces.rules and not (request.any_seat or request.exempt):
         fault = hidden_seats.conceal(
-            tables, fault, want, request.asker_id or actor_id, for_user_id or actor_id, leaving
+            tables, fault, want, request.requester_id or actor_id, for_user_id or actor_id, leaving
         )
     if fault is not None:
         return fault, None
     if not (tables.spaces.rules or tables.accounts.own_limits):
         return None
-    if leaving is not None and tables.spaces.rooms and (misfit := rooms.move_breach(tables, leaving, want)):
-        return misfit
+    if leaving is not None and tables.spaces.rooms and (violation := rooms.check_move(tables, leaving, want)):
+        return violation
     user_id = (for_user_id or actor_id) if leaving is None else leaving.user_id
     payer = (
         None
@@ -88,7 +88,7 @@ def decide(tables: Tables, context: ApplyContext, request: Request) -> Denial | 
         )
     )
     if request.exempt or (actor_id and policies.is_administrator(tables, actor_id)):
-        return None if payer is None else payer.breach(want.seat_id)
+        return None if payer is None else payer.check_seat(want.seat_id)
     if tables.version < DECISION_VERSION:
         return deprecated.check_booking_policy(
             tables,
@@ -102,36 +102,36 @@ def decide(tables: Tables, context: ApplyContext, request: Request) -> Denial | 
         )
     held = leaving
     if leaving is not None:
-        if (breach := _cutoff_breach(tables, context, actor_id, leaving, want)) is not None:
-            return breach
+        if (limit_violation := _check_cutoff(tables, context, actor_id, leaving, want)) is not None:
+            return limit_violation
         held = _nearest_held(tables, leaving, want)
     if (
         tables.spaces.rooms
-        and (breach := rooms.gap_breach(tables, want, leaving, request.pending_items)) is not None
+        and (limit_violation := rooms.check_gap(tables, want, leaving, request.pending_items)) is not None
     ):
-        return breach
+        return limit_violation
     rules = tables.spaces.rules.get(want.space_id)
     if rules is not None:
         context.work += len(rules.zones) // 2 + len(rules.group_policies) // 16
         if rules.zones and not request.any_seat:
             whose = policies.whose_zones(tables, actor_id, user_id, want.space_id)
             closed = policies.closed_zones(tables, whose, want.space_id)
-            if (breach := seat_breach(tables, context, closed, want, want.seat_id, held)) is not None:
-                return breach
-    breach = personal_limits.first_breach(
+            if (limit_violation := check_seat(tables, context, closed, want, want.seat_id, held)) is not None:
+                return limit_violation
+    limit_violation = personal_limits.check_limits(
         tables, context, actor_id, user_id, want, held, request.pending_items
     )
-    return breach if breach is not None or payer is None else payer.breach(want.seat_id)
+    return limit_violation if limit_violation is not None or payer is None else payer.check_seat(want.seat_id)
 
 
-def seat_breach(
+def check_seat(
     tables: Tables,
     context: ApplyContext,
     closed: Mapping[str, ZoneRules],
     want: BookSeat,
     seat_id: str,
     held: Booking | None = None,
-) -> Breach | None:
+) -> LimitViolation | None:
     """Why a person may not have this seat at the wanted time, though they may have others. `closed` are their `policies.closed_zones`;
     within the time and zone of `held` they may change seats.
     """
@@ -203,14 +203,14 @@ def _validate_shortening(tables: Tables, context: ApplyContext, held: Booking, w
         return "past"
     if (want.start_cell, end_cell) == (held.start_cell, held.end_cell):
         return None
-    misfit = validate_slots(want.grid, space.slot_minutes, want.start_cell, want.slots)
+    violation = validate_slots(want.grid, space.slot_minutes, want.start_cell, want.slots)
     whole_slots = end_cell == held.end_cell or not (want.start_cell - held.start_cell) % space.slot_cells
-    return None if whole_slots and misfit != "malformed" else misfit
+    return None if whole_slots and violation != "malformed" else violation
 
 
-def _cutoff_breach(
+def _check_cutoff(
     tables: Tables, context: ApplyContext, actor_id: str, booking: Booking, want: BookSeat
-) -> Breach | None:
+) -> LimitViolation | None:
     """Leaving a running booking early is no cancellation."""
     if booking.start_cell * CELL_MS <= context.now_ms:
         return None

@@ -10,7 +10,7 @@ from deskraft.statemachine.booking.bookings.model import Alternative, Booking, B
 from deskraft.statemachine.booking.policies import (
     DAY_MS,
     MINUTE_MS,
-    Breach,
+    LimitViolation,
     bookings_of,
     closed_zones,
     day_after,
@@ -27,7 +27,7 @@ from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Limit, Policy, 
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 STAFF_PLANS_FREELY = 2  # the version since when staff is not bound by how far ahead one may book
-LATER_START_COUNTS = 2  # the version since when a booking that loses its beginning is judged by quotas
+LATER_START_COUNTS = 2  # the version since when a booking that loses its beginning is checked by quotas
 
 Places = Sequence[tuple[int, int]]  # half-open, of cells
 
@@ -63,7 +63,7 @@ def check_booking_policy(
     for_user_id: str = "",
     *,
     any_seat: bool = False,
-) -> Breach | None:
+) -> LimitViolation | None:
     """The policy the actor would break by a place that fits its grid, or None. `for_user_id`: whose booking it will be, when not the actor's.
 
     The returned limit gives the time when the breach expires, or the earliest start that would comply.
@@ -89,9 +89,9 @@ def check_booking_policy(
     ):
         return "reserved", Limit(0, release_ms(zone, start_cell), groups=zone.groups)
     if had is None or start_cell != had.start_cell:
-        breach = _too_early_or_late(tables, context, actor_id, policy, want)
-        if breach is not None:
-            return breach
+        violation = _too_early_or_late(tables, context, actor_id, policy, want)
+        if violation is not None:
+            return violation
     minutes = (end_cell - start_cell) * CELL_MINUTES
     most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
     longest = min(filter(None, most), default=minutes)
@@ -131,7 +131,7 @@ def check_booking_policy(
 
 def _too_early_or_late(
     tables: Tables, context: ApplyContext, actor_id: str, policy: Policy, want: BookSeat
-) -> Breach | None:
+) -> LimitViolation | None:
     """Whether what begins then cannot be booked yet, or no longer."""
     staff = bool(actor_id) and is_staff(tables, actor_id, want.space_id)
     start_ms = want.start_cell * CELL_MS
@@ -147,7 +147,7 @@ def _too_early_or_late(
 
 def _seated_in_another_space(
     tables: Tables, user_id: str, want: BookSeat, leaving: Booking | None, pending_items: Sequence[BookSeat]
-) -> Breach | None:
+) -> LimitViolation | None:
     """Whether the user sits in another space meanwhile, and one of the two wants them to sit nowhere else."""
     exclusive = tables.spaces.exclusive
     if not exclusive:
@@ -169,7 +169,7 @@ def _seated_in_another_space(
 
 def _too_close(
     tables: Tables, policy: Policy, user_id: str, want: BookSeat, leaving: Booking | None, others: Places
-) -> Breach | None:
+) -> LimitViolation | None:
     """Whether there is too little time between the place and another one of the user in the space."""
     if not policy.gap_minutes:
         return None
@@ -183,7 +183,7 @@ def _too_close(
 
 def _too_much(
     tables: Tables, policy: Policy, user_id: str, want: BookSeat, leaving: Booking | None, others: Places
-) -> Breach | None:
+) -> LimitViolation | None:
     """Whether the user would have more minutes in the space than a day, a week or a month has for them. A booking counts when it begins."""
     start_cell, end_cell = range_of(want)
     minutes = (end_cell - start_cell) * CELL_MINUTES

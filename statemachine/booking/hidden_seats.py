@@ -40,7 +40,7 @@ def conceal(
     tables: Tables,
     fault: Code | None,
     want: BookSeat,
-    asker_id: str,
+    requester_id: str,
     owner_id: str,
     leaving: Booking | None = None,
 ) -> Code | None:
@@ -51,7 +51,7 @@ def conceal(
     if tables.version < policies.DECISION_VERSION or not any(each.hidden for each in rules.zones):
         return fault
     owner_id = owner_id if leaving is None else leaving.user_id
-    zone = hiding_zone(tables, policies.closed_zones(tables, asker_id, space_id), space_id, want.seat_id)
+    zone = hiding_zone(tables, policies.closed_zones(tables, requester_id, space_id), space_id, want.seat_id)
     if zone is None or (
         owner_id in tables.accounts.users
         and zone.zone not in policies.closed_zones(tables, owner_id, space_id)

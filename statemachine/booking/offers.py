@@ -44,10 +44,10 @@ def alternatives_to(
             return False
         if seat_id != want.seat_id and hiding_zone(tables, closed, want.space_id, seat_id) is not None:
             return False
-        if start_cell == want.start_cell and leaving is None and not is_room:  # the time has been judged
-            if payer is not None and (context.exhausted or payer.breach(seat_id) is not None):
+        if start_cell == want.start_cell and leaving is None and not is_room:  # the time has been checked
+            if payer is not None and (context.exhausted or payer.check_seat(seat_id) is not None):
                 return False
-            return decision.seat_breach(tables, context, closed, want, seat_id) is None
+            return decision.check_seat(tables, context, closed, want, seat_id) is None
         if context.exhausted:
             return False
         context.work += DECISION_WORK

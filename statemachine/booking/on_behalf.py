@@ -29,7 +29,7 @@ def spaces_of(tables: Tables, series: Series) -> set[str]:
     return {each.space_id for each in filter(None, map(tables.bookings.by_id.get, series.booking_ids))}
 
 
-def why_not_for(tables: Tables, actor_id: str, owner_id: str, space_ids: Iterable[str]) -> Code | None:
+def check_on_behalf(tables: Tables, actor_id: str, owner_id: str, space_ids: Iterable[str]) -> Code | None:
     """Why the actor may not make something new for the owner in these spaces; None if they may."""
     if actor_id == owner_id:
         return None
@@ -38,5 +38,5 @@ def why_not_for(tables: Tables, actor_id: str, owner_id: str, space_ids: Iterabl
     owner = tables.accounts.users.get(owner_id)
     if owner is None or not owner.login_key:  # erased
         return "user-not-found"
-    standing = tables.accounts.standings.get(owner_id)
-    return "person-blocked" if standing is not None and standing.blocked_at_ms else None
+    account_status = tables.accounts.statuses.get(owner_id)
+    return "person-blocked" if account_status is not None and account_status.blocked_at_ms else None

@@ -22,7 +22,7 @@ from deskraft.statemachine.booking.bookings.model import Alternative, Booking, B
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import (
     MINUTE_MS,
-    Breach,
+    LimitViolation,
     bookings_of,
     day_after,
     horizon_ms,
@@ -179,7 +179,7 @@ class Change:
         return place.end_cell - place.start_cell if counts and self.is_alike(place) else 0
 
 
-def first_breach(
+def check_limits(
     tables: Tables,
     context: ApplyContext,
     actor_id: str,
@@ -187,7 +187,7 @@ def first_breach(
     want: BookSeat,
     leaving: Booking | None,
     pending_items: Sequence[BookSeat],
-) -> Breach | None:
+) -> LimitViolation | None:
     """The first limit that a valid place would break. Its `Limit` says when the breach expires, or the earliest start that complies."""
     policy = policy_for(tables, user_id, want.space_id, want.seat_id) or NO_POLICY
     if policy == NO_POLICY and not tables.spaces.exclusive and user_id not in tables.accounts.own_limits:
@@ -198,8 +198,8 @@ def first_breach(
     if not change.gained and change.had is not None and change.had.start_cell == change.start:
         return None
     for check in CHECKS:
-        if (breach := check(change)) is not None:
-            return breach
+        if (violation := check(change)) is not None:
+            return violation
     return None
 
 
@@ -213,24 +213,26 @@ def most_minutes(tables: Tables, context: ApplyContext, user_id: str, want: Book
     return min([*left, policy.longest_minutes] if policy.longest_minutes else left, default=None)
 
 
-def _too_early_or_late(change: Change) -> Breach | None:
+def _too_early_or_late(change: Change) -> LimitViolation | None:
     policy, now_ms = change.policy, change.context.now_ms
     if not change.gained or not (policy.horizon_days or policy.notice_minutes):
         return None
     opens_ms, earliest_ms = horizon_ms(policy, change.start), now_ms + policy.notice_minutes * MINUTE_MS
-    breach: Breach
+    violation: LimitViolation
     if now_ms < opens_ms:
-        breach = "beyond-horizon", Limit(policy.horizon_days, opens_ms)
+        violation = "beyond-horizon", Limit(policy.horizon_days, opens_ms)
     elif policy.notice_minutes and change.gained[0][0] * CELL_MS < earliest_ms:
-        breach = "too-late-to-book", Limit(policy.notice_minutes, next_cell=-(-earliest_ms // CELL_MS))
+        violation = "too-late-to-book", Limit(policy.notice_minutes, next_cell=-(-earliest_ms // CELL_MS))
     else:
         return None
     return (
-        None if change.actor_id and is_staff(change.tables, change.actor_id, change.want.space_id) else breach
+        None
+        if change.actor_id and is_staff(change.tables, change.actor_id, change.want.space_id)
+        else violation
     )
 
 
-def _too_long(change: Change) -> Breach | None:
+def _too_long(change: Change) -> LimitViolation | None:
     policy, had, cells = change.policy, change.had, change.end - change.start
     most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
     longest = policy.longest_minutes if change.user_id in NOBODY else min(filter(None, most), default=0)
@@ -239,7 +241,7 @@ def _too_long(change: Change) -> Breach | None:
     return None
 
 
-def _too_many_live(change: Change) -> Breach | None:
+def _too_many_live(change: Change) -> LimitViolation | None:
     limit, bookings, space_id = change.policy.live_bookings, change.tables.bookings, change.want.space_id
     if not limit or change.had is not None:
         return None
@@ -257,7 +259,7 @@ def _too_many_live(change: Change) -> Breach | None:
     return "too-many-live", Limit(limit, ends[beyond] * CELL_MS if beyond < len(ends) else 0)
 
 
-def _too_many_that_day(change: Change) -> Breach | None:
+def _too_many_that_day(change: Change) -> LimitViolation | None:
     limit, want, had = change.policy.daily_bookings, change.want, change.had
     if not limit:
         return None
@@ -273,14 +275,14 @@ def _too_many_that_day(change: Change) -> Breach | None:
     return "too-many-that-day", Limit(limit, next_cell=day_after(want.grid, last))
 
 
-def _barred(change: Change) -> Breach | None:
+def _barred(change: Change) -> LimitViolation | None:
     own = change.tables.accounts.own_limits.get(change.user_id)
     if own is not None and change.gains_in(*own.barred):
         return "barred", Limit(0, next_cell=own.barred[1])
     return None
 
 
-def _seated_elsewhere(change: Change) -> Breach | None:
+def _seated_elsewhere(change: Change) -> LimitViolation | None:
     """Another seat in this space; or in another one, if either of the two forbids that. A fixed desk is a seat too."""
     exclusive, here = () if change.room else change.tables.spaces.exclusive, change.want.space_id
     if not (change.policy.one_seat_at_a_time or exclusive):
@@ -300,7 +302,7 @@ def _seated_elsewhere(change: Change) -> Breach | None:
     return ("seated-in-another-space", Limit(1, next_cell=max(other))) if other else None
 
 
-def _too_close(change: Change) -> Breach | None:
+def _too_close(change: Change) -> LimitViolation | None:
     minutes = change.policy.gap_minutes
     if not minutes:
         return None
@@ -313,7 +315,7 @@ def _too_close(change: Change) -> Breach | None:
     return ("too-close", Limit(minutes, next_cell=max(ends) + gap)) if ends else None
 
 
-def _too_much(change: Change) -> Breach | None:
+def _too_much(change: Change) -> LimitViolation | None:
     cells = change.end - change.start
     for code, limit, (first, last) in change.quotas():
         if not first <= change.start < last:
@@ -326,7 +328,7 @@ def _too_much(change: Change) -> Breach | None:
 
 
 # In the order in which refusals are reported.
-CHECKS: tuple[Callable[[Change], Breach | None], ...] = (
+CHECKS: tuple[Callable[[Change], LimitViolation | None], ...] = (
     _too_early_or_late,
     _too_long,
     _too_many_live,

@@ -29,7 +29,7 @@ from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Limit, Policy, ZoneRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-DECISION_VERSION = 3  # the version since when `decision.py` judges; before it, `deprecated.py`
+DECISION_VERSION = 3  # the version since when `decision.py` checks; before it, `deprecated.py`
 
 MINUTE_MS = 60_000
 DAY_MS = 24 * 60 * MINUTE_MS
@@ -56,7 +56,7 @@ def policy_for(tables: Tables, user_id: str, space_id: str, seat_id: str = "") -
     return rules.policy
 
 
-def is_policy_sound(policy: Policy) -> bool:
+def is_policy_valid(policy: Policy) -> bool:
     """Whether a node may have sent it."""
     return all(0 <= limit <= MAX_CELL for limit in (
         policy.horizon_days, policy.longest_minutes, policy.live_bookings, policy.daily_bookings, policy.cancel_cutoff_minutes,
@@ -74,14 +74,14 @@ def is_staff(tables: Tables, user_id: str, space_id: str) -> bool:
     """Whether a user is staff of a space; administrators are staff everywhere."""
     if is_administrator(tables, user_id):
         return True
-    standing = tables.accounts.standings.get(user_id)
-    return standing is not None and space_id in standing.staff_of
+    account_status = tables.accounts.statuses.get(user_id)
+    return account_status is not None and space_id in account_status.staff_of
 
 
 def tends_some_desk(tables: Tables, user_id: str) -> bool:
     """Whether a user is staff of any space."""
-    standing = tables.accounts.standings.get(user_id)
-    return is_administrator(tables, user_id) or (standing is not None and bool(standing.staff_of))
+    account_status = tables.accounts.statuses.get(user_id)
+    return is_administrator(tables, user_id) or (account_status is not None and bool(account_status.staff_of))
 
 
 def may_act_for(tables: Tables, actor_id: str, owner_id: str, space_id: str) -> bool:
@@ -94,7 +94,7 @@ def whose_zones(tables: Tables, actor_id: str, owner_id: str, space_id: str) -> 
     return actor_id if actor_id == owner_id or is_staff(tables, actor_id, space_id) else owner_id
 
 
-Breach = tuple[Code, Limit]
+LimitViolation = tuple[Code, Limit]
 
 
 def closed_zones(tables: Tables, user_id: str, space_id: str) -> dict[str, ZoneRules]:
@@ -134,7 +134,7 @@ def lookup_work(tables: Tables, policy: Policy, user_id: str, want: BookSeat) ->
     return work
 
 
-def answer_due_ms(
+def approval_due_ms(
     tables: Tables, actor_id: str, user_id: str, want: BookSeat, leaving: Booking | None = None
 ) -> int:
     """The approval deadline of a place that the actor books for a user; 0: no approval is needed. Approval is possible until the booking
@@ -172,7 +172,7 @@ def zone_name(tables: Tables, space_id: str, seat_id: str) -> str:
 
 def check_cancel_policy(
     tables: Tables, context: ApplyContext, actor_id: str, booking: Booking, instead: BookSeat | None = None
-) -> Breach | None:
+) -> LimitViolation | None:
     """The policy the actor would break by cancelling a booking or moving it away, or None.
 
     `instead` is the target of a move: if it covers all of the booking's time, nothing counts as cancelled. Only what is

@@ -1,6 +1,6 @@
 """A frozen state, its encoding and its strict decoding.
 
-**Freezing** copies no rows (`frozen_view.py`). Encoding goes on in small pieces while the living state moves ahead.
+**Freezing** copies no rows (`frozen_view.py`). Encoding goes on in small chunks while the living state moves ahead.
 
 **Format.** A snapshot is a run of frames (`frames.py`). Each body is one msgpack array: first a header (format, version, index, digest, clock,
 number of rows of each table), then the rows of the tables in the order of `tables.py`, then a trailer with a checksum over all of them.
@@ -83,7 +83,16 @@ _beginning_decoder = msgspec.msgpack.Decoder(_Beginning)
 class FrozenState(PreImages):
     """The state at one index. It stays so whatever is applied; its memory goes when nobody holds it."""
 
-    __slots__ = ("_born", "_now_ms", "_upgrades_held", "archive", "digest", "index", "tables", "version")
+    __slots__ = (
+        "_bootstrapped",
+        "_now_ms",
+        "_upgrades_held",
+        "archive",
+        "digest",
+        "index",
+        "tables",
+        "version",
+    )
 
     def __init__(self, tables: Tables) -> None:
         super().__init__()
@@ -91,7 +100,7 @@ class FrozenState(PreImages):
         self.index = tables.index
         self.digest = tables.digest
         self.archive = tables.archive.view()  # its rows are in no snapshot
-        self._born = tables.born
+        self._bootstrapped = tables.bootstrapped
         self._now_ms = tables.now_ms
         self.version = tables.version
         self._upgrades_held = tables.upgrades_held
@@ -102,7 +111,7 @@ class FrozenState(PreImages):
         }
 
     def chunks(self) -> Iterator[bytes]:
-        """The snapshot in pieces of about CHUNK_BYTES; each step does the work of one piece, or of looking in
+        """The snapshot in chunks of about CHUNK_BYTES; each step does the work of one chunk, or of looking in
         vain for rows, and is then empty. May be walked again.
         """
         header = self._header()
@@ -112,7 +121,7 @@ class FrozenState(PreImages):
         yield framed
         for name, table in self.tables.items():
             first = 0
-            for count, rows in _row_pieces(table.runs(), self.version, CHUNK_BYTES):
+            for count, rows in _row_chunks(table.runs(), self.version, CHUNK_BYTES):
                 if not count:
                     yield b""
                     continue
@@ -133,7 +142,7 @@ class FrozenState(PreImages):
         step_bytes = CHUNK_BYTES // steps_per_chunk
         tables = size_bytes = 0  # since the last step ended
         for table in self.tables.values():
-            for count, rows in _row_pieces(table.runs(), self.version, step_bytes):
+            for count, rows in _row_chunks(table.runs(), self.version, step_bytes):
                 checksum.add(rows)
                 tables += 1
                 size_bytes += len(rows)
@@ -149,7 +158,7 @@ class FrozenState(PreImages):
             self.version,
             self.index,
             self.digest,
-            self._born,
+            self._bootstrapped,
             self._now_ms,
             counts,
             self._upgrades_held,
@@ -166,7 +175,7 @@ def table_checksums(tables: Tables) -> dict[str, bytes]:
     found = {}
     for name, table in FrozenState(tables).tables.items():
         checksum = blake2b(digest_size=DIGEST_BYTES, person=_SUM_PERSON)
-        for _, rows in _row_pieces(table.runs(), tables.version, CHUNK_BYTES):
+        for _, rows in _row_chunks(table.runs(), tables.version, CHUNK_BYTES):
             checksum.update(memoryview(rows)[_ARRAY_HEAD:])
         found[name] = checksum.digest()
     return found
@@ -184,24 +193,24 @@ def fill(tables: Tables, chunks: Iterable[bytes]) -> None:
 def _fill(tables: Tables, chunks: Iterable[bytes]) -> None:
     stream = bodies(chunks)
     header = _decode_header(next(stream, b""), tables.versions)
-    pieces = map(_decoder.decode, stream)
+    decoded = map(_decoder.decode, stream)
     require(len(header.digest) == DIGEST_BYTES, "the digest has the wrong length")
     trailer: Trailer | None = None
     frames = 1
     loaded = dict.fromkeys(TABLES, 0)
     coming = list(TABLES)  # the table of the last rows, and those that may still follow it
-    for piece in pieces:
+    for chunk in decoded:
         frames += 1
         require(trailer is None, "unexpected data after the trailer")
-        if isinstance(piece, Trailer):
-            trailer = piece
-        elif isinstance(piece, Rows):
-            require(piece.table in coming, "tables out of order")
-            del coming[: coming.index(piece.table)]
-            spec = TABLES[piece.table]
-            rows = spec.decode(piece.rows)
-            require(piece.first == loaded[piece.table] and len(rows) > 0, "rows out of order")
-            loaded[piece.table] += len(rows)
+        if isinstance(chunk, Trailer):
+            trailer = chunk
+        elif isinstance(chunk, Rows):
+            require(chunk.table in coming, "tables out of order")
+            del coming[: coming.index(chunk.table)]
+            spec = TABLES[chunk.table]
+            rows = spec.decode(chunk.rows)
+            require(chunk.first == loaded[chunk.table] and len(rows) > 0, "rows out of order")
+            loaded[chunk.table] += len(rows)
             for row in rows:
                 spec.load(tables, row)
         else:
@@ -212,7 +221,7 @@ def _fill(tables: Tables, chunks: Iterable[bytes]) -> None:
     require(loaded == dict.fromkeys(TABLES, 0) | header.counts, "rows are missing")
     tables.index = header.index
     tables.digest = header.digest
-    tables.born = header.born
+    tables.bootstrapped = header.born
     tables.now_ms = header.now_ms
     tables.version = header.version
     tables.upgrades_held = header.upgrades_held
@@ -237,7 +246,7 @@ def _decode_header(body: bytes, versions: range) -> Header:
 
 
 class _Checksum:
-    """A hash over the header's facts and the rows; how the rows are cut into pieces does not matter to it."""
+    """A hash over the header's facts and the rows; how the rows are cut into chunks does not matter to it."""
 
     def __init__(self, header: Header) -> None:
         head = encode(header, header.version)
@@ -250,28 +259,28 @@ class _Checksum:
         return self._hash.digest()
 
 
-def _row_pieces(runs: Iterator[list[Any]], version: int, size_bytes: int) -> Iterator[tuple[int, bytes]]:
+def _row_chunks(runs: Iterator[list[Any]], version: int, size_bytes: int) -> Iterator[tuple[int, bytes]]:
     """Rows as msgpack arrays of about `size_bytes`, as that version has them, with the number of those in each.
 
     The length is looked at after every run of rows, not after each row. An empty run that finds nothing waiting
-    is passed on as a piece without rows.
+    is passed on as a chunk without rows.
     """
-    piece = bytearray(_ARRAY_HEAD)
+    chunk = bytearray(_ARRAY_HEAD)
     count = 0
     if lags(version):
         runs = ([in_form_of(version, row) for row in run] for run in runs)
     for run in runs:
         for row in run:
-            _encoder.encode_into(row, piece, -1)
+            _encoder.encode_into(row, chunk, -1)
         count += len(run)
-        if len(piece) >= size_bytes or not run:
-            yield count, _array(piece, count)
+        if len(chunk) >= size_bytes or not run:
+            yield count, _array(chunk, count)
             count = 0
-            del piece[_ARRAY_HEAD:]
+            del chunk[_ARRAY_HEAD:]
     if count:
-        yield count, _array(piece, count)
+        yield count, _array(chunk, count)
 
 
-def _array(piece: bytearray, count: int) -> bytes:
-    piece[:_ARRAY_HEAD] = b"\xdd" + count.to_bytes(4, "big")
-    return bytes(piece)
+def _array(chunk: bytearray, count: int) -> bytes:
+    chunk[:_ARRAY_HEAD] = b"\xdd" + count.to_bytes(4, "big")
+    return bytes(chunk)

@@ -47,8 +47,8 @@ from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Dec
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.delivery.mail_texts.model import MailText
 from deskraft.statemachine.delivery.notifications.model import Burst, Notifications, Reminder
-from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
 from deskraft.statemachine.delivery.sinks.model import Sink
+from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
 from deskraft.statemachine.event_log import FeedRow
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.outcomes import Outcome, Remembered
@@ -201,9 +201,9 @@ def _load_outcome(tables: Tables, remembered: Remembered) -> None:
 
 
 @_table("steps", BookingChange, lambda tables, _: paged(tables.bookings.steps.view()))
-def _load_step(tables: Tables, step: BookingChange) -> None:
-    require(step.booking_id in tables.bookings.by_id, "history for an unknown booking")
-    tables.bookings.add_step(step)
+def _load_history_entry(tables: Tables, history_entry: BookingChange) -> None:
+    require(history_entry.booking_id in tables.bookings.by_id, "history for an unknown booking")
+    tables.bookings.add_history_entry(history_entry)
 
 
 @_table("archive", ArchiveMark, lambda tables, _: listed({tables.archive.mark} - {ArchiveMark()}))
@@ -244,12 +244,12 @@ def _load_security_record(tables: Tables, record: SecurityRecord) -> None:
     tables.security.add(record)
 
 
-@_table("standings", AccountStatus, lambda tables, _: listed(tables.accounts.standings.values()))
-def _load_standing(tables: Tables, standing: AccountStatus) -> None:
-    require(standing.user_id not in tables.accounts.standings, "duplicate account status")
-    require(standing.user_id in tables.accounts.users, "account status for an unknown user")
-    require(all(each in tables.accounts.groups for each in standing.groups), "user in an unknown group")
-    tables.accounts.put_standing(standing)
+@_table("standings", AccountStatus, lambda tables, _: listed(tables.accounts.statuses.values()))
+def _load_account_status(tables: Tables, account_status: AccountStatus) -> None:
+    require(account_status.user_id not in tables.accounts.statuses, "duplicate account status")
+    require(account_status.user_id in tables.accounts.users, "account status for an unknown user")
+    require(all(each in tables.accounts.groups for each in account_status.groups), "user in an unknown group")
+    tables.accounts.put_account_status(account_status)
 
 
 @_table("own_limits", OwnLimits, lambda tables, _: listed(tables.accounts.own_limits.values()))

@@ -30,7 +30,7 @@ from deskraft.statemachine.store.sso import SsoStore
 
 # Of rewriting one row: rules do that in loops, without an event for each.
 CHOICES_WORK = 6
-STANDING_WORK = 5
+ACCOUNT_STATUS_WORK = 5
 FAILURES_WORK = 4
 
 
@@ -63,7 +63,7 @@ class AccountStore:
         self.tokens: dict[str, AccessToken] = {}  # by id, in the order in which they were made
         self.sessions = Sessions(self.tokens)
         self.services: dict[str, ServiceAccount] = {}  # by user, oldest first
-        self.standings: dict[str, AccountStatus] = {}  # by user, in the order of their revisions
+        self.statuses: dict[str, AccountStatus] = {}  # by user, in the order of their revisions
         # By throttle key, quiet for longest first.
         self.login_failures: OrderedDict[str, LoginFailures] = OrderedDict()
         self.calendars: dict[str, dict[str, CalendarFeed]] = {}  # by user and id; no empty inner dicts
@@ -76,7 +76,7 @@ class AccountStore:
         # Derived from here on.
         self.user_ids: Pages[str] = Pages()  # in the order in which they came; none is dropped
         self.users_by_login: dict[str, str] = {}
-        # Of each group that has some, in the order of `standings`.
+        # Of each group that has some, in the order of `statuses`.
         self.members: dict[str, dict[str, None]] = {}
         # By deputy: whom they may book for; no empty inner dicts.
         self.represents: dict[str, dict[str, None]] = {}
@@ -133,17 +133,17 @@ class AccountStore:
         self._changes.note(SPACES)
         del self.groups[group_id]
 
-    def put_standing(self, standing: AccountStatus) -> None:
+    def put_account_status(self, account_status: AccountStatus) -> None:
         """Set what is special about a user."""
-        self._meter.charge(STANDING_WORK + len(standing.groups))
-        self.drop_standing(standing.user_id)  # so that the order is that of the changes
-        self.standings[standing.user_id] = standing
-        for group_id in standing.groups:
-            self.members.setdefault(group_id, {})[standing.user_id] = None
+        self._meter.charge(ACCOUNT_STATUS_WORK + len(account_status.groups))
+        self.drop_account_status(account_status.user_id)  # so that the order is that of the changes
+        self.statuses[account_status.user_id] = account_status
+        for group_id in account_status.groups:
+            self.members.setdefault(group_id, {})[account_status.user_id] = None
 
-    def drop_standing(self, user_id: str) -> None:
+    def drop_account_status(self, user_id: str) -> None:
         """Remove a user's account status."""
-        before = self.standings.pop(user_id, None)
+        before = self.statuses.pop(user_id, None)
         for group_id in () if before is None else before.groups:
             del self.members[group_id][user_id]
             if not self.members[group_id]:
@@ -190,8 +190,8 @@ class AccountStore:
 
     def groups_of(self, user_id: str) -> tuple[str, ...]:
         """The groups that a user is in. Anybody, "", is in none."""
-        standing = self.standings.get(user_id)
-        return () if standing is None else standing.groups
+        account_status = self.statuses.get(user_id)
+        return () if account_status is None else account_status.groups
 
     def put_login_failures(self, failures: LoginFailures) -> None:
         """Set the failed log-ins under a throttle key: the last ones so far."""

@@ -65,7 +65,7 @@ class AssignmentStore:
         _unlist(self.by_user, assignment.user_id, assignment.id)
         self._note_change(assignment.space_id)
 
-    def forget_holders_before(self, space_id: str, cell: int) -> None:
+    def purge_holders_before(self, space_id: str, cell: int) -> None:
         """Make the assignments of a space anonymous that ended before a cell."""
         for each in self.of_space(space_id):
             if each.user_id != ERASED and reach_of(each) < cell:

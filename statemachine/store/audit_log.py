@@ -62,7 +62,7 @@ class AuditLog:
         self._rank(numbers)
         self.count = record.number
 
-    def forget_one(self) -> None:
+    def evict_one(self) -> None:
         """Evict the oldest record of the actor with the most; on a tie, the oldest among those actors' records."""
         actor = self._records[self._oldest_by_count[max(self._oldest_by_count)][0]].actor
         numbers = self._by_actor[actor]

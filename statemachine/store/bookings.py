@@ -320,8 +320,8 @@ class BookingStore:
         self._replace(booking)
         if self.details.pop(booking.id, None) is not None:
             self._timers.cancel(GUEST_DUE + booking.id)
-        for step in self.steps_by_booking.pop(booking.id, ()):
-            self.steps.forget(step)
+        for history_entry in self.steps_by_booking.pop(booking.id, ()):
+            self.steps.purge(history_entry)
 
     def remove(self, booking: Booking, at: int) -> None:
         """Drop an archived booking, found at that index in its user's list. The caller updates its cells and `ids`."""
@@ -344,21 +344,21 @@ class BookingStore:
                 del self.by_user[booking.user_id]
         del self.by_id[booking.id]
         self.details.pop(booking.id, None)
-        for step in self.steps_by_booking.pop(booking.id, ()):
-            self.steps.forget(step)
+        for history_entry in self.steps_by_booking.pop(booking.id, ()):
+            self.steps.purge(history_entry)
 
     def details_of(self, booking: Booking) -> BookingDetails | None:
         """The details of a booking, archived or not."""
         return booking.details if type(booking) is FullBooking else self.details.get(booking.id)
 
-    def steps_of(self, booking: Booking) -> tuple[BookingChange, ...]:
+    def history_of(self, booking: Booking) -> tuple[BookingChange, ...]:
         """The recorded steps of a booking, archived or not."""
         return booking.steps if type(booking) is FullBooking else self.steps_by_booking.get(booking.id, ())
 
     def full(self, booking: Booking) -> Booking:
         """A booking that can still be shown after it has left the state: for a read that awaits something."""
-        details, steps = self.details_of(booking), self.steps_of(booking)
-        return with_details(booking, details, steps) if details or steps else booking
+        details, entries = self.details_of(booking), self.history_of(booking)
+        return with_details(booking, details, entries) if details or entries else booking
 
     def _replace(self, booking: Booking) -> None:
         before = self.by_id[booking.id]
@@ -429,10 +429,13 @@ class BookingStore:
             forget_at_ms = ((over_ms + GUEST_KEPT_MS) // _DAY_MS + 1) * _DAY_MS
             self.put_details(replace(details, forget_at_ms=forget_at_ms))
 
-    def add_step(self, step: BookingChange) -> None:
+    def add_history_entry(self, history_entry: BookingChange) -> None:
         """Add a line to the history of a booking."""
-        self.steps.append(step)
-        self.steps_by_booking[step.booking_id] = (*self.steps_by_booking.get(step.booking_id, ()), step)
+        self.steps.append(history_entry)
+        self.steps_by_booking[history_entry.booking_id] = (
+            *self.steps_by_booking.get(history_entry.booking_id, ()),
+            history_entry,
+        )
 
     def add_series(self, series: Series) -> None:
         """Add a series. Its record never changes."""
@@ -452,24 +455,24 @@ class BookingStore:
     def remove_series(self, series: Series) -> None:
         """Drop an archived series."""
         del self.series[series.id]
-        self.series_list.forget(series)
+        self.series_list.purge(series)
         self.series_by_user[series.user_id].remove(series)
         if not self.series_by_user[series.user_id]:
             del self.series_by_user[series.user_id]
 
-    def forget_series(self, user_id: str) -> None:
+    def purge_series(self, user_id: str) -> None:
         """Forget the series of a user; their bookings are looked after by themselves."""
         self._meter.charge(len(self.series_by_user.get(user_id, ())))
         for series in self.series_by_user.pop(user_id, ()):
             del self.series[series.id]
-            self.series_list.forget(series)
+            self.series_list.purge(series)
 
 
 def with_details(
-    booking: Booking, details: BookingDetails | None, steps: tuple[BookingChange, ...]
+    booking: Booking, details: BookingDetails | None, entries: tuple[BookingChange, ...]
 ) -> FullBooking:
     """The booking, carrying these."""
-    return FullBooking(**{**asdict(booking), "details": details, "steps": steps})
+    return FullBooking(**{**asdict(booking), "details": details, "steps": entries})
 
 
 def _of_day(ids: tuple[str, ...]) -> LiveOfDay:

@@ -50,17 +50,17 @@ class IdempotencyStore:
         else:
             self.node_keys.append(remembered)
 
-    def forget(self, scopes: Iterable[str]) -> None:
+    def purge(self, scopes: Iterable[str]) -> None:
         """Forget every remembered outcome under these scopes."""
         wanted = frozenset(scopes)
         self._meter.walk(len(self.node_keys))
         for remembered in [each for each in self.node_keys if each.scope in wanted]:  # those of 15 seconds
-            self.node_keys.forget(remembered)
+            self.node_keys.purge(remembered)
             del self.outcomes[key_name(remembered.scope, remembered.key)]
         for scope in wanted:  # in whatever order: nothing that is left depends on it
             self._meter.charge(len(self.keys_by_scope.get(scope, ())))
             for name in self.keys_by_scope.pop(scope, ()):
-                self.client_keys.forget(self.outcomes.pop(name))
+                self.client_keys.purge(self.outcomes.pop(name))
 
     def expire(self, now_ms: int, most: int) -> None:
         """Forget the keys whose time is over by log time, up to `most` of each class."""

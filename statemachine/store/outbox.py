@@ -6,8 +6,8 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
+from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
 from deskraft.statemachine.event_log import without_user
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.store.scan_meter import ScanMeter
@@ -56,7 +56,7 @@ class OutboxStore:
         self._meter.charge(1)
         del self.dead_letters[sink_id][place]
 
-    def forget_user(self, user_id: str) -> int:
+    def purge_user(self, user_id: str) -> int:
         """Take a user out of what is still to be delivered, or was not. Returns how many rows it examined."""
         tables: list[dict[EventPosition, Any]] = [*self.held.values(), *self.dead_letters.values()]
         redacted: dict[int, Event] = {}  # by identity: sinks mostly hold the same events

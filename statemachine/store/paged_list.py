@@ -90,7 +90,7 @@ class Pages(Generic[T]):
         for _ in range(pages):
             self._full.popleft()
 
-    def forget(self, item: T) -> None:
+    def purge(self, item: T) -> None:
         """Skip an item from now on. It is matched by identity and must occur once in the sequence."""
         self._gone.add(id(item))
 
@@ -210,14 +210,14 @@ class View(Generic[T]):
         """The items in order, `size` or RUN_ITEMS at a time wherever the pages end: how a sequence is cut follows from its
         items alone.
         """
-        items: Iterator[T] = chain.from_iterable(self._pieces())
+        items: Iterator[T] = chain.from_iterable(self._chunks())
         if self._gone:
             gone = self._gone
             items = (item for item in items if id(item) not in gone)
         while run := list(islice(items, size or RUN_ITEMS)):
             yield run
 
-    def _pieces(self) -> Iterator[Iterator[T]]:
+    def _chunks(self) -> Iterator[Iterator[T]]:
         left = self._length
         skip = self._skip
         for page in chain(self._full, (self._tail,)):

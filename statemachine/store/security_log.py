@@ -68,7 +68,7 @@ class SecurityLog:
         """The records with this actor or subject, oldest first."""
         return [self.records[number] for number in self.by_party.get(party, ())]
 
-    def forget_origins(self, user_id: str) -> None:
+    def purge_origins(self, user_id: str) -> None:
         """Erase a user's addresses and devices. No hash changes."""
         for record in self.of(user_id):
             if record.origin_owner == user_id:

@@ -143,8 +143,8 @@ class SpaceStore:
         """The images of all spaces."""
         return [picture for floors in self.pictures.values() for picture in floors.values()]
 
-    def pieces_of(self, picture: FloorPicture) -> list[bytes]:
-        """The file of an image, in pieces."""
+    def chunks_of(self, picture: FloorPicture) -> list[bytes]:
+        """The file of an image, in chunks."""
         return [self.picture_parts[each].content for each in picture.parts] or [picture.content]
 
     def put_picture_part(self, part: PicturePart) -> None:

@@ -67,7 +67,7 @@ class Tables:
         self.versions = VERSIONS  # those that the program can run: no part of the state
         self.version = 1  # by which the cluster works
         self.upgrades_held = False
-        self.born = False
+        self.bootstrapped = False
         self.now_ms = 0
         self.index = 0
         self.digest = bytes(DIGEST_BYTES)
@@ -85,7 +85,7 @@ class Tables:
         self.assignments = self.occupancy.assignments
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
-        self.meetings = MeetingStore(self.timers, self.accounts.standings)
+        self.meetings = MeetingStore(self.timers, self.accounts.statuses)
         self.bookings = BookingStore(
             self.views, self.timers, self.changes, self.never_booked, self.meetings, self.meter
         )
@@ -151,8 +151,8 @@ class Tables:
 
     def erase_from_events(self, context: ApplyContext, user_id: str) -> None:
         """Take a user out of the events that are kept: in the feed, held back, as dead letters."""
-        self.feed.forget(user_id)
-        context.work += self.outbox.forget_user(user_id) // 2
+        self.feed.purge(user_id)
+        context.work += self.outbox.purge_user(user_id) // 2
 
     def find_erasing(self) -> None:
         """Derive the erasures in progress from the erased users who still have bookings or are named as a deputy or attendee, in erasure order."""

@@ -23,7 +23,7 @@ from deskraft.api.core.dispatcher import Dispatcher
 from deskraft.api.core.openapi import problems_of
 from deskraft.api.core.problems import MEDIA_TYPE, TYPE_PREFIX
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.server.bootstrap import birth_command
+from deskraft.api.server.bootstrap import bootstrap_command
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.accounts.sessions.model import OpenSession, Session
@@ -140,9 +140,9 @@ async def expect_problem(answer: ClientResponse, status: int, code: str) -> dict
     return problem
 
 
-async def give_birth(replica: FakeReplica) -> None:
+async def bootstrap_cluster(replica: FakeReplica) -> None:
     login, login_key = canonical_login("admin")
-    command = birth_command("018f0000-0000-7000-8000-000000000000", login, login_key, "no hash", SPACES)
+    command = bootstrap_command("018f0000-0000-7000-8000-000000000000", login, login_key, "no hash", SPACES)
     outcome = await replica.execute(
         command, scope="birth", key="birth", fingerprint=b"", session_id="", timeout_seconds=1.0
     )
@@ -163,30 +163,30 @@ class _Server(TestServer):
 @pytest.fixture(autouse=True)
 def documented(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """Whatever a test asks for: no call is refused with a problem that its OpenAPI document does not name."""
-    answer = Dispatcher._answer
-    untold: set[str] = set()
+    answer = Dispatcher._respond
+    undocumented: set[str] = set()
 
-    async def judged(dispatcher: Dispatcher, request: web.Request, began: float) -> web.StreamResponse:
+    async def checked(dispatcher: Dispatcher, request: web.Request, began: float) -> web.StreamResponse:
         response = await answer(dispatcher, request, began)
         call = dispatcher._calls.get(request.method)
         if call is not None and isinstance(response, web.Response) and response.content_type == MEDIA_TYPE:
             assert isinstance(response.body, bytes)
             code = msgspec.json.decode(response.body)["type"].removeprefix(TYPE_PREFIX)
             if code != "internal" and code not in problems_of(call).get(response.status, ()):
-                untold.add(f"{call.method} {call.path}: {code}")
+                undocumented.add(f"{call.method} {call.path}: {code}")
         return response
 
     execute = RequestContext.execute
 
-    async def judged_command(context: RequestContext, command: Command, **terms: Any) -> Outcome:
+    async def checked_command(context: RequestContext, command: Command, **terms: Any) -> Outcome:
         if grows(command) and "no-room" not in problems_of(context.call).get(507, ()):
-            untold.add(f"{context.call.method} {context.call.path}: no-room")
+            undocumented.add(f"{context.call.method} {context.call.path}: no-room")
         return await execute(context, command, **terms)
 
-    monkeypatch.setattr(Dispatcher, "_answer", judged)
-    monkeypatch.setattr(RequestContext, "execute", judged_command)
+    monkeypatch.setattr(Dispatcher, "_respond", checked)
+    monkeypatch.setattr(RequestContext, "execute", checked_command)
     yield
-    assert not untold
+    assert not undocumented
 
 
 @pytest.fixture
@@ -202,7 +202,7 @@ def request_seconds() -> float:
 
 @pytest.fixture
 async def node(replica: FakeReplica, request_seconds: float) -> AsyncIterator[Node]:
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     async with serving(replica, request_seconds) as made:
         yield made
 

@@ -1,7 +1,7 @@
 """The example bodies that the routes declare."""
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 
 
 def example_of(method, path):
-    return next(call.example for call in API_CALLS if (call.method, call.path) == (method, path))
+    return next(call.example for call in API_ROUTES if (call.method, call.path) == (method, path))

@@ -50,7 +50,7 @@ class Visitor:
         self.origin = URL(at) if isinstance(at, str) else at.client.make_url("/").origin()
         self.cookies: dict[str, str] = {}
 
-    async def ask(self, method: str, url: str | URL, **more: Any) -> aiohttp.ClientResponse:
+    async def request(self, method: str, url: str | URL, **more: Any) -> aiohttp.ClientResponse:
         headers = {"Origin": str(self.origin), "Deskraft-Page": "1"} if "json" in more else {}
         headers["Cookie"] = "; ".join(f"{name}={value}" for name, value in self.cookies.items() if value)
         async with aiohttp.request(
@@ -62,7 +62,7 @@ class Visitor:
 
     async def go(self, url: str | URL) -> str:
         """Where an address leads."""
-        answer = await self.ask("GET", url)
+        answer = await self.request("GET", url)
         assert answer.status in (302, 303), await answer.text()
         return answer.headers["Location"]
 
@@ -79,12 +79,12 @@ class Visitor:
 
     async def by_password(self, login: str) -> None:
         assert (
-            await self.ask("POST", "/api/v1/auth/browser", json={"login": login, "password": PASSWORD})
+            await self.request("POST", "/api/v1/auth/browser", json={"login": login, "password": PASSWORD})
         ).ok
 
     async def me(self) -> dict[str, Any]:
         """Who is logged in, with their `token`; empty for nobody."""
-        answer = await self.ask("POST", "/api/v1/auth/browser/token", json={})
+        answer = await self.request("POST", "/api/v1/auth/browser/token", json={})
         assert answer.ok, await answer.text()
         if answer.status == 204:
             return {}

@@ -19,24 +19,24 @@ from deskraft.api.core import access_log
 from deskraft.api.core.access_log import AccessLogger
 from deskraft.api.core.aiohttp_server import ApiRunner
 from deskraft.node.config.web import AccessLogKind, WebConfig
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, give_birth
+from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
 
 
-class _Telling(_Server):
+class _RecordingHandler(_Server):
     """Run as `api.server.process` runs it."""
 
     async def _make_runner(self, **options: Any) -> BaseRunner:
-        told = self.app[SERVICES].access_log
-        return ApiRunner(self.app, self._replica, access_log_class=AccessLogger, access_log=told, **options)
+        result = self.app[SERVICES].access_log
+        return ApiRunner(self.app, self._replica, access_log_class=AccessLogger, access_log=result, **options)
 
 
 @asynccontextmanager
 async def _node(replica: FakeReplica, kind: AccessLogKind) -> AsyncIterator[Node]:
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     web = WebConfig(trusted_proxies=(ip_network("127.0.0.0/8"),), access_log=kind)
     app = build_app(replica, SECRET, replace(CONFIG, web=web), "n1", password_cost=CHEAP)
-    async with TestClient(_Telling(app, replica)) as client:
+    async with TestClient(_RecordingHandler(app, replica)) as client:
         yield Node(client, replica)
 
 
@@ -46,13 +46,13 @@ def lines(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> 
     monkeypatch.setattr(access_log, "TURN_SECONDS", 3600)
     caplog.set_level(logging.INFO, "deskraft.access")
 
-    def told() -> list[str]:
+    def read_reported() -> list[str]:
         for thread in threading.enumerate():
             if thread.name.startswith("access log"):
                 thread.join()
         return [each.getMessage() for each in caplog.records if each.name == "deskraft.access"]
 
-    return told
+    return read_reported
 
 
 def _fields(line: str) -> dict[str, str]:
@@ -97,11 +97,15 @@ async def test_no_secret_of_a_path_a_query_or_a_token_is_told(
         await node.get("/calendar/verysecret.ics?also=secret")
         await node.get("/nowhere/verysecret", user)
         await node.post("/api/v1/auth/login", {"login": "alice", "password": "verysecret"})
-    told = lines()
-    assert len(told) == 5
-    assert _fields(told[2])["route"] == "/calendar/{secret}.ics"
-    assert _fields(told[3])["route"] == "other"
-    assert "secret}" in "".join(told) and "verysecret" not in "".join(told) and user not in "".join(told)
+    log_lines = lines()
+    assert len(log_lines) == 5
+    assert _fields(log_lines[2])["route"] == "/calendar/{secret}.ics"
+    assert _fields(log_lines[3])["route"] == "other"
+    assert (
+        "secret}" in "".join(log_lines)
+        and "verysecret" not in "".join(log_lines)
+        and user not in "".join(log_lines)
+    )
 
 
 async def test_switched_off_it_tells_nothing(replica: FakeReplica, lines: Callable[[], list[str]]) -> None:
@@ -126,9 +130,9 @@ async def test_more_than_can_wait_is_counted(
     async with _node(replica, "errors") as node:
         for _ in range(5):
             await node.get("/api/v1/me")
-    told = lines()
-    assert len(told) == 3
-    assert told[-1] == "event=requests-left-out count=3"
+    log_lines = lines()
+    assert len(log_lines) == 3
+    assert log_lines[-1] == "event=requests-left-out count=3"
 
 
 async def test_a_log_that_takes_nothing_holds_up_no_answer(

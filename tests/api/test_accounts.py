@@ -22,7 +22,7 @@ from deskraft.api.auth.tokens import (
     AccessTokens,
     RefreshTokens,
 )
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.limits import REFRESH_GRACE_MS
@@ -137,16 +137,16 @@ async def test_passwords_are_judged_beside_the_loop_and_in_few_readings(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Twenty different characters that stand for letters have thousands of readings: the loop stood still for two seconds, for a stranger."""
-    judged: list[tuple[str, str]] = []
+    checked: list[tuple[str, str]] = []
 
-    def judge(text: str, user_inputs: list[str]) -> dict[str, int]:
-        judged.append((threading.current_thread().name, text))
+    def check(text: str, user_inputs: list[str]) -> dict[str, int]:
+        checked.append((threading.current_thread().name, text))
         return {"guesses": 10**9}
 
-    monkeypatch.setattr(password_strength, "zxcvbn", judge)
+    monkeypatch.setattr(password_strength, "zxcvbn", check)
     await node.register("alice", "4@8({[<369!1|0$5+7%2")
-    assert judged
-    for thread, text in judged:
+    assert checked
+    for thread, text in checked:
         assert thread.startswith("argon2")
         assert not set("@{[<!|$+") & set(text)
 
@@ -173,8 +173,8 @@ async def test_a_log_in_leaves_a_line_without_what_was_typed(
     caplog.set_level("INFO", "deskraft.audit")
     for login, password in (("Alice", PASSWORD), ("alice", "not it at all"), ("my-secret-phrase", "alice")):
         await node.post(LOGIN, {"login": login, "password": password})
-    told = [record.getMessage() for record in caplog.records if record.name == "deskraft.audit"]
-    assert told == [
+    lines = [record.getMessage() for record in caplog.records if record.name == "deskraft.audit"]
+    assert lines == [
         "event=log-in outcome=ok user=alice address=127.0.0.1 device=new",
         "event=log-in outcome=wrong-credentials user=alice address=127.0.0.1 device=new",
         "event=log-in outcome=wrong-credentials user=- address=127.0.0.1 device=new",
@@ -198,7 +198,7 @@ async def test_one_address_does_not_starve_the_others() -> None:
         assert await asyncio.gather(*honest) == [None] * 12, "nobody honest is refused"
         assert order.count("greedy") <= 12, "each other client has waited for one turn of it at most"
         ended = await asyncio.gather(*flood, return_exceptions=True)
-        refused = [each for each in ended if isinstance(each, Refusal)]
+        refused = [each for each in ended if isinstance(each, ApiError)]
         assert {each.code for each in refused} == {"overloaded"}
         assert len(flood) - len(refused) <= MAX_WAITING + 1
         assert hasher.waiting == 0
@@ -486,9 +486,9 @@ async def test_tokens_survive_the_rotation_of_the_secret() -> None:
     token, refresh = AccessTokens(before, "demo").issue(session), RefreshTokens(before).issue(session)
     assert AccessTokens(during, "demo").verify(token, now_ms)[:2] == ("0b", "0a")
     assert RefreshTokens(during).read(refresh) == ("0a", 3)
-    with pytest.raises(Refusal, match="unauthenticated"):
+    with pytest.raises(ApiError, match="unauthenticated"):
         AccessTokens(after, "demo").verify(token, now_ms)
-    with pytest.raises(Refusal, match="refresh-invalid"):
+    with pytest.raises(ApiError, match="refresh-invalid"):
         RefreshTokens(after).read(refresh)
 
 

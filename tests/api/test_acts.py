@@ -33,7 +33,7 @@ def secret_file(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Keyring, "load", lambda _: SECRET)
 
 
-async def told(answer: ClientResponse) -> tuple[int, Any, str]:
+async def read_response(answer: ClientResponse) -> tuple[int, Any, str]:
     return answer.status, await answer.json(), answer.headers["Deskraft-Index"]
 
 
@@ -64,11 +64,11 @@ async def test_the_same_key_gets_the_same_answer(
     node: Node, path: str, body: Any, other: Any, records: tuple[str, str]
 ) -> None:
     admin = await node.admin()
-    first = await told(await node.post(path, body, admin, Idempotency_Key="k"))
+    first = await read_response(await node.post(path, body, admin, Idempotency_Key="k"))
     assert first[0] in (200, 201), first
     done, leader = list(node.replica.changes), node.replica.leader_id
     node.replica.leader_id = "n1"
-    assert await told(await node.post(path, body, admin, Idempotency_Key="k")) == first
+    assert await read_response(await node.post(path, body, admin, Idempotency_Key="k")) == first
     assert node.replica.changes == done
     assert node.replica.leader_id == "n1" or path != TRANSFER, leader
     audit = [(record.what, record.actor) for record in node.replica.state.audit]
@@ -85,9 +85,9 @@ async def test_the_same_key_gets_the_same_answer(
 async def test_a_removal_is_repeated_by_its_key(node: Node) -> None:
     admin = await node.admin()
     headers = {"Authorization": f"Bearer {admin}", "Idempotency-Key": "k"}
-    first = await told(await node.client.delete(f"{MEMBERS}/n3", headers=headers))
+    first = await read_response(await node.client.delete(f"{MEMBERS}/n3", headers=headers))
     assert (first[0], first[1]["changed"]) == (200, True)
-    assert await told(await node.client.delete(f"{MEMBERS}/n3", headers=headers)) == first
+    assert await read_response(await node.client.delete(f"{MEMBERS}/n3", headers=headers)) == first
     await expect_problem(await node.delete(f"{MEMBERS}/n3", admin), 404, "unknown-member")
 
 
@@ -110,10 +110,10 @@ async def test_what_was_lost_between_is_learnt_by_the_key(
     await expect_problem(answer, 503, "outcome-unknown")
     undo()
     index = node.replica.configuration_index
-    again = await told(await node.client.request(method, path, json=body, headers=headers))
+    again = await read_response(await node.client.request(method, path, json=body, headers=headers))
     assert (again[0], again[1]["changed"]) == (status, True)
     assert node.replica.configuration_index == index
-    assert await told(await node.client.request(method, path, json=body, headers=headers)) == again
+    assert await read_response(await node.client.request(method, path, json=body, headers=headers)) == again
 
 
 async def test_a_new_disk_is_spared_by_an_old_request(node: Node) -> None:
@@ -140,7 +140,7 @@ async def test_leadership_goes_on_once(node: Node) -> None:
     undo()
     leader = node.replica.leader_id
     assert leader != "n1"
-    again = await told(await node.post(TRANSFER, {}, admin, Idempotency_Key="k"))
+    again = await read_response(await node.post(TRANSFER, {}, admin, Idempotency_Key="k"))
     assert (again[1], node.replica.leader_id) == ({"leader_id": leader}, leader)
 
 

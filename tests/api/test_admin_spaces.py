@@ -194,8 +194,8 @@ async def test_a_change_that_touches_bookings(node: Node) -> None:
     assert (done["affected"], done["cancelled"]) == (2, 2)
     mine = await good(await node.get(f"/api/v1/bookings/{booked['id']}", alice))
     assert mine["status"] == "cancelled"
-    told = await good(await node.get(f"/api/v1/bookings/{booked['id']}/history", alice))
-    assert told["items"][-1]["reason"] == "a pipe has burst"
+    payload = await good(await node.get(f"/api/v1/bookings/{booked['id']}/history", alice))
+    assert payload["items"][-1]["reason"] == "a pipe has burst"
 
 
 async def test_bookings_can_be_kept(node: Node) -> None:
@@ -382,7 +382,7 @@ async def test_policies(
 
 
 @pytest.mark.parametrize(
-    ("policy", "told", "words"),
+    ("policy", "payload", "words"),
     [
         (
             {"weekly_minutes": 90},
@@ -397,7 +397,7 @@ async def test_policies(
     ],
 )
 async def test_a_refusal_says_what_would_do(
-    node: Node, policy: dict[str, Any], told: dict[str, Any], words: str
+    node: Node, policy: dict[str, Any], payload: dict[str, Any], words: str
 ) -> None:
     admin, alice = await node.admin(), await node.user()
     await good(await node.patch(HQ, {"policy": policy}, admin))
@@ -405,15 +405,15 @@ async def test_a_refusal_says_what_would_do(
     refused = await (await book(node, alice, starts_at="2026-11-24T20:00:00+03:00")).json()
     assert {
         name: refused[name] for name in ("limit", "left", "until", "next_start") if name in refused
-    } == told
+    } == payload
     assert refused["detail"] == words
     wish = AT_TEN | {"starts_at": "2026-11-24T20:00:00+03:00"}
-    of_item = {name: str(value).replace("+00:00", "Z") for name, value in told.items()}
+    of_item = {name: str(value).replace("+00:00", "Z") for name, value in payload.items()}
     series = wish | {"rrule": "FREQ=DAILY;COUNT=2"}
     for path, body in (("bookings/basket", {"items": [wish]}), ("series", series)):
         refused = await (await node.post(f"/api/v1/{path}", body, alice)).json()
-        assert ({name: refused[name] for name in told}, refused["detail"]) == (told, words)
-        assert {name: str(refused["items"][0][name]) for name in told} == of_item
+        assert ({name: refused[name] for name in payload}, refused["detail"]) == (payload, words)
+        assert {name: str(refused["items"][0][name]) for name in payload} == of_item
 
 
 async def test_each_day_of_a_series_says_what_is_left(node: Node) -> None:

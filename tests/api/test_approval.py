@@ -12,14 +12,14 @@ REQUESTS = "/api/v1/spaces/hq/requests"
 AVAILABILITY = "/api/v1/spaces/hq/availability?date=2026-12-01"
 
 
-async def ask_first(node: Node, **rules: Any) -> None:
+async def require_approval(node: Node, **rules: Any) -> None:
     """From now on staff has to approve within a day."""
     answer = await node.patch(SPACE, rules or {"policy": {"approval_minutes": 1440}}, await node.admin())
     assert answer.status == 200, await answer.text()
 
 
 async def test_a_request_is_seen_and_answered_by_staff(node: Node) -> None:
-    await ask_first(node)
+    await require_approval(node)
     alice, clerk, other = await node.user(), await a_clerk(node), await a_clerk(node, "berlin", login="other")
     wanted = await booked(node, alice, note="a workshop")
     assert wanted["status"] == "requested"
@@ -48,7 +48,7 @@ async def test_a_request_is_seen_and_answered_by_staff(node: Node) -> None:
 
 
 async def test_a_refusal_has_its_reason_in_the_history(node: Node) -> None:
-    await ask_first(node)
+    await require_approval(node)
     alice, clerk = await node.user(), await a_clerk(node)
     wanted = await booked(node, alice)
     path = f"{BOOKINGS}/{wanted['id']}"
@@ -74,7 +74,7 @@ async def test_a_zone_can_ask_for_it_alone(node: Node) -> None:
     assert answer.status == 200, await answer.text()
     nothing = {"zone_rules": [{"zone": "rooms", "groups": []}]}
     await expect_problem(await node.patch(SPACE, nothing, admin), 422, "invalid-body")
-    await ask_first(node, zone_rules=[{"zone": "rooms", "groups": [], "approval_minutes": 60}])
+    await require_approval(node, zone_rules=[{"zone": "rooms", "groups": [], "approval_minutes": 60}])
     space = await (await node.get("/api/v1/spaces/hq")).json()
     assert space["zone_rules"] == [
         {

@@ -10,20 +10,20 @@ from typing import Any
 import pytest
 
 from deskraft.api.booking.bookings import routes as bookings
-from deskraft.api.core.content import KeptAnswers
+from deskraft.api.core.content import ResponseCache
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.serializers import BookingTexts, booking_view
 from deskraft.client._async_client import Client
 from deskraft.node.archive import newest, reader, segments
 from deskraft.node.delivery.monthly_report import report_of
-from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.small_limits import limited
 from tests.api.conftest import PASSWORD, Node, expect_problem, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.test_front_desk import BOOKINGS, PLACE, booked
 
-NEVER = {"deskraft.statemachine.archive.settling.ARCHIVE_VERSION": 99}
+NEVER = {"deskraft.statemachine.archive.sweep.ARCHIVE_VERSION": 99}
 DECEMBER = "from=2026-11-28&to=2026-12-31"
 
 
@@ -34,7 +34,7 @@ def request_seconds() -> float:
 
 @pytest.fixture(autouse=True)
 def small_and_uncached(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    monkeypatch.setattr(KeptAnswers, "get", lambda *_: None)
+    monkeypatch.setattr(ResponseCache, "get", lambda *_: None)
     monkeypatch.setattr(BookingTexts, "text", lambda _, *terms: encode(booking_view(*terms)))
     monkeypatch.setattr(reader, "MAX_CACHED_ROWS", 0)
     monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
@@ -210,20 +210,20 @@ async def test_commands_are_answered_as_before(past: Past) -> None:
     asked += [(f"/api/v1/series/{past.series[1]}/move", acts["move"], past.alice)]
     note = (f"{BOOKINGS}/{past.ids[0]}/note", {"note": "later"}, past.alice)
 
-    async def answers() -> list[Any]:
-        said = [await past.node.post(*note, Idempotency_Key="k")] + [
+    async def responses() -> list[Any]:
+        replies = [await past.node.post(*note, Idempotency_Key="k")] + [
             await past.node.post(*each) for each in asked
         ]
         return [
             (each.url.path, each.status, await each.json() if each.ok else (await each.json())["type"])
-            for each in said
+            for each in replies
         ]
 
     with limited(NEVER):
-        before = await answers()
+        before = await responses()
     past.settle()
     assert past.ids[0] not in past.node.replica.state.bookings.by_id
-    assert await answers() == before
+    assert await responses() == before
     assert (await (await past.node.post(*note)).json())["type"].endswith("booking-completed")
     await expect_problem(await past.node.get(f"{BOOKINGS}/{past.ids[0]}", past.bob), 404, "booking-not-found")
 

@@ -16,11 +16,11 @@ from hypothesis import strategies as st
 from deskraft.node.archive.index import Index
 from deskraft.node.delivery.monthly_report import report_of
 from deskraft.statemachine.accounts.users.model import ERASED
-from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import restore
-from tests.api.conftest import PASSWORD, Node, give_birth, serving
+from tests.api.conftest import PASSWORD, Node, bootstrap_cluster, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.test_archive import small_and_uncached
 from tests.api.test_front_desk import BOOKINGS
@@ -91,11 +91,11 @@ class Pair:
 
     def _mirror(self) -> None:
         state, model = self.node.replica.state, self.model.replica
-        sound = state.apply
+        original = state.apply
 
         def apply(index: int, payload: bytes) -> Any:
-            applied = sound(index, payload)
-            with patch.object(settling, "ARCHIVE_VERSION", 99):
+            applied = original(index, payload)
+            with patch.object(sweep, "ARCHIVE_VERSION", 99):
                 expected = model.state.apply(index, payload)
             model.receipts.note(index, state.digest)
             self.codes += [
@@ -107,7 +107,7 @@ class Pair:
         state.apply = apply  # type: ignore[method-assign]  # to see every entry
 
     async def begin(self) -> None:
-        await give_birth(self.node.replica)
+        await bootstrap_cluster(self.node.replica)
         for login in PEOPLE:
             token = await self.node.user(login)
             assert (await self.node.put("/api/v1/me/visibility", {"shown_to": "everybody"}, token)).ok
@@ -120,7 +120,7 @@ class Pair:
         """Nothing settles by these log-ins, so that reads can meet a sweep half way."""
         for each in (self.node, self.model):
             each.replica.advance(seconds)
-        with patch.object(settling, "ARCHIVE_VERSION", 99):
+        with patch.object(sweep, "ARCHIVE_VERSION", 99):
             self.tokens = {login: (await self.node.tokens(login))["access_token"] for login in self.people}
             self.tokens["admin"] = await self.node.admin()
 
@@ -163,10 +163,10 @@ class Pair:
                 path, body, who = request
                 self.codes.clear()
                 answer = await self.node.post(path, body, self.tokens[who])
-                said = "ok" if answer.ok else (await answer.json())["type"].rpartition(":")[2]
-                assert answer.status < 500 and said != "invalid-body", await answer.text()
+                payload = "ok" if answer.ok else (await answer.json())["type"].rpartition(":")[2]
+                assert answer.status < 500 and payload != "invalid-body", await answer.text()
                 for code, expected in self.codes:
-                    assert (said if code == "not-live" else code) == expected, act
+                    assert (payload if code == "not-live" else code) == expected, act
         await self.wait(turn.days * 24 * HOUR_SECONDS)
         replica = self.node.replica
         for _ in range(1 + turn.steps):
@@ -298,7 +298,7 @@ def test_every_read_is_that_of_a_node_without_an_archive(examples: int) -> None:
 
 
 async def test_a_row_that_the_index_hides_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
-    sound = Index.owned
-    monkeypatch.setattr(Index, "owned", lambda *terms: sound(*terms)[1:])
+    original = Index.owned
+    monkeypatch.setattr(Index, "owned", lambda *terms: original(*terms)[1:])
     with pytest.raises(AssertionError, match=r"bookings\?limit"):
         await _live([Round([Act("book")], 10, 1, "store", 2)], False)

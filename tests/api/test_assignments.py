@@ -308,10 +308,10 @@ async def test_holders_do_not_wait_for_what_they_have(office: Office) -> None:
     assert await office.states() == {"free"}
 
 
-@pytest.mark.parametrize("obstacle", ["kept booking", "outage"])
-async def test_a_holder_waits_no_longer_once_the_desk_is_usable(office: Office, obstacle: str) -> None:
+@pytest.mark.parametrize("violation", ["kept booking", "outage"])
+async def test_a_holder_waits_no_longer_once_the_desk_is_usable(office: Office, violation: str) -> None:
     node, admin = office.node, await office.node.admin()
-    if obstacle == "outage":
+    if violation == "outage":
         outage = {"starts_at": f"{TUESDAY}T08:00:00+03:00", "ends_at": f"{TUESDAY}T20:00:00+03:00"}
         await good(await node.patch(HQ + "/seats/A1", {"outages": [outage]}, admin))
         await office.assign()
@@ -324,7 +324,7 @@ async def test_a_holder_waits_no_longer_once_the_desk_is_usable(office: Office, 
     assert (await good(await node.post("/api/v1/waitlist", anywhere, office.alice), 201))[
         "status"
     ] == "waiting"
-    if obstacle == "outage":
+    if violation == "outage":
         await good(await node.patch(HQ + "/seats/A1", {"outages": []}, admin))
     else:
         await good(await node.post(f"{BOOKINGS}/{kept['id']}/cancel", None, office.bob))

@@ -59,11 +59,11 @@ async def test_the_cookie_is_for_the_browser_alone(node: Node) -> None:
     assert session.endswith("; Max-Age=2592000; Path=/; HttpOnly; SameSite=Strict")
     assert device.startswith("deskraft-device-demo=")
     assert device.endswith("; HttpOnly; SameSite=Strict")
-    said = await answer.json()
-    assert set(said) == {"access_token", "token_type", "expires_in", "user"}, "nothing that lasts"
-    assert said["user"]["login"] == "alice"
-    assert said["expires_in"] == ACCESS_SECONDS
-    assert (await node.get("/api/v1/me", said["access_token"])).status == 200
+    body = await answer.json()
+    assert set(body) == {"access_token", "token_type", "expires_in", "user"}, "nothing that lasts"
+    assert body["user"]["login"] == "alice"
+    assert body["expires_in"] == ACCESS_SECONDS
+    assert (await node.get("/api/v1/me", body["access_token"])).status == 200
 
 
 async def test_a_page_that_came_by_https_has_a_secure_cookie(node: Node, cookie: str) -> None:
@@ -192,8 +192,8 @@ async def test_whatever_ends_a_session_ends_the_cookie(node: Node) -> None:
     for number, end in enumerate(("logout", "logout-everywhere", "session", "password", "block", "erase")):
         login = f"person{number}"
         user_id = await node.register(login)
-        cookie, said = await sign_in(node, login)
-        token = said["access_token"]
+        cookie, response = await sign_in(node, login)
+        token = response["access_token"]
         listed = (await (await node.get("/api/v1/me/sessions", token)).json())["items"]
         assert [each["current"] for each in listed] == [True], "it is listed as any other"
         match end:

@@ -258,12 +258,9 @@ def test_a_secret_survives_the_rotation_of_the_members_secret() -> None:
 
 def test_any_text_survives_folding_and_escaping() -> None:
     """Lines are at most 75 octets, cut between characters, and read back as they were."""
-    chance = random.Random(seed_of_run())
+    rng = random.Random(seed_of_run())
     for _ in range(200):
-        text = (
-            "".join(chance.choice('aNnЖ漢😀,;\\\n: "') for _ in range(chance.randrange(1, 120))).strip()
-            or "x"
-        )
+        text = "".join(rng.choice('aNnЖ漢😀,;\\\n: "') for _ in range(rng.randrange(1, 120))).strip() or "x"
         lines = [
             "BEGIN:VCALENDAR",
             "BEGIN:VEVENT",

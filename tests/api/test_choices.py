@@ -263,10 +263,10 @@ async def test_a_booking_says_when_its_seat_is_out_of_service(node: Node) -> Non
     await good(await node.patch(HQ + "/seats/A1", change, admin))
     path, day = f"/api/v1/bookings/{booking['id']}", AT_TEN["starts_at"][:10]
 
-    async def said() -> tuple[bool, bool]:
+    async def read_reported() -> tuple[bool, bool]:
         (item,) = (await good(await node.get(f"/api/v1/spaces/hq/day?date={day}", admin)))["items"]
         return (await good(await node.get(path, alice)))["seat_unavailable"], item["seat_unavailable"]
 
-    assert await said() == (True, True)
+    assert await read_reported() == (True, True)
     await good(await node.post(path + "/move", {"seat_id": "A2"}, alice))
-    assert await said() == (False, False)
+    assert await read_reported() == (False, False)

@@ -11,7 +11,7 @@ from aiohttp.test_utils import TestClient, make_mocked_request
 from deskraft.api.app import build_app
 from deskraft.api.core.client_address import Client, client_of
 from deskraft.node.config.web import WebConfig
-from tests.api.conftest import CHEAP, CONFIG, SECRET, _Server, expect_problem, give_birth
+from tests.api.conftest import CHEAP, CONFIG, SECRET, _Server, bootstrap_cluster, expect_problem
 from tests.api.fake_replica import FakeReplica
 
 PROXIES = (ip_network("10.0.0.0/8"), ip_network("2001:db8:1::/48"))
@@ -78,7 +78,7 @@ def test_without_trusted_proxies_nobody_is_believed() -> None:
 
 async def test_a_name_that_points_here_is_not_enough(replica: FakeReplica) -> None:
     """DNS rebinding: with `public_url` the node knows its names. Addresses and the members' own names go on."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     config = replace(CONFIG, web=WebConfig(public_url="https://desks.example.org"))
     app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:
@@ -93,7 +93,7 @@ async def test_a_name_that_points_here_is_not_enough(replica: FakeReplica) -> No
 
 async def test_members_are_told_by_their_public_addresses(replica: FakeReplica) -> None:
     """With the scheme; and who has come by HTTPS is sent to no member by less."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     nodes = dict(CONFIG.nodes)
     nodes["n1"] = replace(nodes["n1"], url="https://n1.example.org")
     nodes["n2"] = replace(nodes["n2"], url="http://n2.example.org")
@@ -101,14 +101,18 @@ async def test_members_are_told_by_their_public_addresses(replica: FakeReplica) 
     app = build_app(replica, SECRET, replace(CONFIG, nodes=nodes, web=here), "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:
 
-        async def told(**headers: str) -> list[str]:
+        async def read_reported(**headers: str) -> list[str]:
             sent = {name.replace("_", "-"): value for name, value in headers.items()}
             answer = await client.get("/api/v1/cluster", headers=sent)
             return [member["url"] for member in (await answer.json())["members"]]
 
-        by_proxy = await told(X_Forwarded_For="192.0.2.1", X_Forwarded_Proto="https")
+        by_proxy = await read_reported(X_Forwarded_For="192.0.2.1", X_Forwarded_Proto="https")
         assert by_proxy == ["https://n1.example.org", "https://n2.example.org", "https://127.0.0.1:8003"]
         assert (await client.get("/api/v1/spaces", headers={"Host": "n1.example.org"})).status == 200
     app = build_app(replica, SECRET, replace(CONFIG, nodes=nodes), "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:
-        assert await told() == ["https://n1.example.org", "http://n2.example.org", "http://127.0.0.1:8003"]
+        assert await read_reported() == [
+            "https://n1.example.org",
+            "http://n2.example.org",
+            "http://127.0.0.1:8003",
+        ]

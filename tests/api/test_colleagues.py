@@ -52,11 +52,11 @@ async def test_a_colleague_is_followed_who_can_be_seen(node: Node) -> None:
     }  # fmt: skip
     assert await heard(node, carol, "colleague-booked") == []
     state = node.replica.state
-    told = next(each for _, _, each in state.feed.after((0, 0), 1_000) if isinstance(each, ColleagueBooked))
-    letter = about(told, state, "en")
-    assert letter is not None
-    assert letter.subject.startswith("alice booked a desk: Desk A1, ")
-    assert [name for name, _ in letter.facts] == ["Where", "When", "Duration", "More new bookings"]
+    events = next(each for _, _, each in state.feed.after((0, 0), 1_000) if isinstance(each, ColleagueBooked))
+    email = about(events, state, "en")
+    assert email is not None
+    assert email.subject.startswith("alice booked a desk: Desk A1, ")
+    assert [name for name, _ in email.facts] == ["Where", "When", "Duration", "More new bookings"]
 
 
 async def test_staff_hears_of_requests_when_they_want_to(node: Node) -> None:
@@ -70,10 +70,10 @@ async def test_staff_hears_of_requests_when_they_want_to(node: Node) -> None:
     (event,) = await heard(node, clerk, "requests-waiting")
     assert event == {"user_id": await id_of(node, clerk), "space_id": "hq", "waiting": 2}
     state = node.replica.state
-    told = next(each for _, _, each in state.feed.after((0, 0), 1_000) if isinstance(each, RequestsWaiting))
-    letter = about(told, state, "ru")
-    assert letter is not None
-    assert (letter.subject, letter.facts[1]) == ("Брони ждут подтверждения: Коворкинг", ("Ждут", "2"))
+    events = next(each for _, _, each in state.feed.after((0, 0), 1_000) if isinstance(each, RequestsWaiting))
+    email = about(events, state, "ru")
+    assert email is not None
+    assert (email.subject, email.facts[1]) == ("Брони ждут подтверждения: Коворкинг", ("Ждут", "2"))
 
 
 async def test_the_nearest_free_seats(node: Node) -> None:

@@ -10,11 +10,11 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
-from deskraft.api.app import API_CALLS, SERVICES, dispatcher_of
+from deskraft.api.app import API_ROUTES, SERVICES, dispatcher_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import Deprecation, Endpoint
 from deskraft.api.core.openapi import document, operation_id
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.statemachine.store import idempotency
 from deskraft.wire.cluster import LiveView
 from tests.api.conftest import Node, expect_problem
@@ -35,7 +35,7 @@ QUERIES = {
     "/api/v1/admin/reports/bookings": "?from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/export": "?what=people",
 }
-TAGGED = [call for call in API_CALLS if call.tagged]
+TAGGED = [call for call in API_ROUTES if call.tagged]
 
 
 async def ids_of(node: Node, admin: str) -> dict[str, str]:
@@ -174,7 +174,7 @@ async def test_a_change_takes_either_kind_of_tag(node: Node) -> None:
 
 async def test_a_bad_key_is_refused_by_every_call_that_takes_one(node: Node) -> None:
     admin = await node.admin()
-    for call in API_CALLS:
+    for call in API_ROUTES:
         if not call.takes_key:
             continue
         path = re.sub(r"\{\w+\}", "x", call.path)
@@ -210,7 +210,7 @@ async def test_pages_lead_to_each_other(node: Node) -> None:
         "/api/v1/admin/users/{user_id}/bookings",
         "/api/v1/me/passes",
     )
-    paged = [call for call in API_CALLS if call.paged and call.path not in elsewhere]
+    paged = [call for call in API_ROUTES if call.paged and call.path not in elsewhere]
     assert len(paged) >= 4
     for call in paged:
         asking = admin if "/admin/" in call.path else token
@@ -223,20 +223,20 @@ async def _items(node: Node, path: str, token: str) -> list[Any]:
     items: list[Any] = []
     while True:
         answer = await node.get(path, token)
-        said = await answer.json()
-        items += said["items"]
-        if said["next"] is None:
+        body = await answer.json()
+        items += body["items"]
+        if body["next"] is None:
             assert "Link" not in answer.headers
             return items
         path = answer.headers["Link"].partition(">")[0].removeprefix("<")
-        assert said["next"] in path
+        assert body["next"] in path
 
 
 async def test_a_call_that_will_go_says_so(node: Node) -> None:
     app = node.client.app
 
     async def live(context: RequestContext, _: None) -> web.Response:
-        return json_answer(LiveView("alive"), 0)
+        return json_response(LiveView("alive"), 0)
 
     going = Deprecation(
         datetime(2027, 1, 1, tzinfo=UTC), datetime(2028, 1, 1, tzinfo=UTC), "https://example.org/why"
@@ -252,9 +252,9 @@ async def test_a_call_that_will_go_says_so(node: Node) -> None:
             assert answer.headers["Deprecation"] == "@1798761600"
             assert answer.headers["Sunset"] == "Sat, 01 Jan 2028 00:00:00 GMT"
             assert 'rel="deprecation"' in answer.headers["Link"]
-    told = document((call,), "test")["paths"]["/old"]["get"]
-    assert told["deprecated"] is True
-    assert {"Deprecation", "Sunset", "Link"} <= set(told["responses"]["200"]["headers"])
+    result = document((call,), "test")["paths"]["/old"]["get"]
+    assert result["deprecated"] is True
+    assert {"Deprecation", "Sunset", "Link"} <= set(result["responses"]["200"]["headers"])
 
 
 async def test_a_new_key_too_many_is_refused_before_the_log(

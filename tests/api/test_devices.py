@@ -10,7 +10,7 @@ from aiohttp.test_utils import TestClient
 
 from deskraft.api.app import build_app
 from deskraft.node.delivery.transports.push_encryption import POINT_BYTES, to_bytes
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, expect_problem, give_birth
+from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster, expect_problem
 from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
 
@@ -21,7 +21,7 @@ BODY = example_of("POST", "/api/v1/me/devices")
 @pytest.fixture
 async def public(replica: FakeReplica) -> AsyncIterator[Node]:
     """A node whose page has an address of its own."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     config = replace(CONFIG, web=replace(CONFIG.web, public_url="https://desks.example"))
     app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:

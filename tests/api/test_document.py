@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 from deskraft.api.core import openapi_examples, problems
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import Endpoint
@@ -18,8 +18,8 @@ from deskraft.api.core.json_body import decode_body
 from deskraft.api.core.openapi import document, operation_id
 from tests.api.conftest import Node
 
-DOCUMENT: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(document(API_CALLS, "test")))
-WITH_BODY = [call for call in API_CALLS if call.body is not None]
+DOCUMENT: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(document(API_ROUTES, "test")))
+WITH_BODY = [call for call in API_ROUTES if call.body is not None]
 
 
 def operation(call: Endpoint) -> dict[str, Any]:
@@ -37,12 +37,12 @@ LENIENT = {
 
 def test_parameters_refuse_what_their_schemas_call_too_long_or_short() -> None:
     accepted = set()
-    for call in API_CALLS:
+    for call in API_ROUTES:
         for parameter in call.query:
             schema = parameter.schema
             wrong = ["0" * (schema["maxLength"] + 1)] if "maxLength" in schema else []
             for text in [*wrong, ""] if schema.get("minLength") else wrong:
-                with suppress(problems.Refusal):
+                with suppress(problems.ApiError):
                     parameter.parse(text)
                     accepted.add((call.path, parameter.name))
     assert accepted == LENIENT
@@ -53,18 +53,18 @@ def test_a_validator_finds_nothing() -> None:
 
 
 def test_names_are_unique_and_made_for_programs() -> None:
-    names = [operation_id(call) for call in API_CALLS]
+    names = [operation_id(call) for call in API_ROUTES]
     assert len(names) == len(set(names))
     assert all(re.fullmatch(r"[a-z][a-z_]+", name) for name in names), names
 
 
-@pytest.mark.parametrize("call", API_CALLS, ids=operation_id)
+@pytest.mark.parametrize("call", API_ROUTES, ids=operation_id)
 def test_a_call_tells_what_may_come_of_it(call: Endpoint) -> None:
     """Every answer is described and carries its headers; every refusal is problem+json, of types that the table has."""
-    told = operation(call)
-    assert told["summary"] and told["tags"]
-    assert all(each["description"] for each in told["parameters"])
-    for status, answer in told["responses"].items():
+    result = operation(call)
+    assert result["summary"] and result["tags"]
+    assert all(each["description"] for each in result["parameters"])
+    for status, answer in result["responses"].items():
         assert answer["description"]
         assert "Deskraft-Index" in answer["headers"]
         if int(status) < 400:
@@ -82,8 +82,8 @@ def test_a_call_tells_what_may_come_of_it(call: Endpoint) -> None:
     expected |= {"400", "408", "413", "415"} if call.body is not None else set()
     expected |= {"304"} if call.tagged else set()
     expected |= {"412"} if call.matched else set()
-    assert expected <= set(told["responses"])
-    assert "500" not in told["responses"]
+    assert expected <= set(result["responses"])
+    assert "500" not in result["responses"]
 
 
 @pytest.mark.parametrize("call", WITH_BODY, ids=operation_id)
@@ -95,12 +95,12 @@ def test_an_example_of_a_body_is_taken(call: Endpoint) -> None:
 
 
 def test_every_parameter_of_a_path_is_told() -> None:
-    named = {name for call in API_CALLS for name in re.findall(r"\{(\w+)\}", call.path)}
+    named = {name for call in API_ROUTES for name in re.findall(r"\{(\w+)\}", call.path)}
     assert named == set(openapi_examples.PATHS)
 
 
 def test_exactly_the_routes_with_a_body_have_an_example() -> None:
-    for call in API_CALLS:
+    for call in API_ROUTES:
         assert (call.example is not None) == (call.body not in (None, EmptyBody)), call.path
 
 
@@ -139,5 +139,5 @@ async def test_the_reader_asks_nobody_but_the_node(node: Node) -> None:
 
 
 def test_the_form_of_client_credentials_is_described() -> None:
-    (call,) = (each for each in API_CALLS if each.path == "/api/v1/auth/token")
+    (call,) = (each for each in API_ROUTES if each.path == "/api/v1/auth/token")
     assert list(operation(call)["requestBody"]["content"]) == ["application/x-www-form-urlencoded"]

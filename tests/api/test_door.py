@@ -24,7 +24,7 @@ async def now(node: Node, at: str, path: str = NOW) -> dict[str, dict[str, Any]]
     return {each["id"]: each for each in (await answer.json())["seats"]}
 
 
-def told(seat: dict[str, Any]) -> tuple[str, str | None, str | None]:
+def summarise(seat: dict[str, Any]) -> tuple[str, str | None, str | None]:
     """The state, until when, and when somebody is next, as times of the day."""
     until, then = seat["until"], seat["next"]
     return seat["state"], until and until[11:16], then and then["starts_at"][11:16]
@@ -54,13 +54,13 @@ async def test_seats_at_this_moment(node: Node) -> None:
         ("22:00", ("closed", "08:00", None), ("closed", "08:00", None)),
     ):
         seats = await now(node, at)
-        assert (told(seats["A1"]), told(seats["A2"])) == (first, second), at
+        assert (summarise(seats["A1"]), summarise(seats["A2"])) == (first, second), at
     await expect_problem(await node.get("/api/v1/spaces/none/now"), 404, "not-found")
 
 
 async def test_around_the_clock_nothing_closes_at_midnight(node: Node) -> None:
     seats = await now(node, "23:30", "/api/v1/spaces/berlin/now")
-    assert told(seats["D1"]) == ("free", None, None)
+    assert summarise(seats["D1"]) == ("free", None, None)
 
 
 async def test_a_kiosk_shows_no_names_and_ends_at_once(node: Node) -> None:

@@ -61,10 +61,10 @@ class Reader:
         return [(await self.event())["type"].removeprefix("deskraft.") for _ in range(count)]
 
     async def event(self) -> Any:
-        told = await self.next()
-        assert told is not None
-        kind, data = told
-        assert kind == "message", told
+        result = await self.next()
+        assert result is not None
+        kind, data = result
+        assert kind == "message", result
         assert data["id"] == self.last_id
         return data
 
@@ -137,17 +137,17 @@ async def test_each_sees_what_they_may(node: Node) -> None:
             ("deskraft.booking.confirmed", "confirmed"),
             ("deskraft.booking.cancelled", "cancelled"),
         ):
-            told = await readers[name].event()
-            assert (told["type"], told["subject"]) == (kind, f"bookings/{booking['id']}")
-            assert (told["data"]["booking_id"], told["data"]["status"]) == (booking["id"], status)
-            assert told["source"] == "/deskraft/demo"
+            events = await readers[name].event()
+            assert (events["type"], events["subject"]) == (kind, f"bookings/{booking['id']}")
+            assert (events["data"]["booking_id"], events["data"]["status"]) == (booking["id"], status)
+            assert events["source"] == "/deskraft/demo"
     for name in ("bob", ""):
         for status in ("taken", "free"):
-            told = await readers[name].event()
-            assert told["type"] == "deskraft.seat.state"
-            assert [each["state"] for each in told["data"]["places"]] == [status]
-            assert booking["user_id"] not in json.dumps(told)
-            assert booking["id"] not in json.dumps(told)
+            events = await readers[name].event()
+            assert events["type"] == "deskraft.seat.state"
+            assert [each["state"] for each in events["data"]["places"]] == [status]
+            assert booking["user_id"] not in json.dumps(events)
+            assert booking["id"] not in json.dumps(events)
     assert len({reader.last_id for reader in readers.values()}) == 1, "one name for one change"
 
 
@@ -171,8 +171,8 @@ async def test_an_unknown_place_is_a_reset(node: Node, asked: str) -> None:
     ann = await node.user("ann")
     answer = await node.get(STREAM, ann, Last_Event_ID=asked)
     reader = Reader(answer)
-    told = await reader.next()
-    assert told == ("reset", {"reason": "unknown", "id": reader.last_id})
+    result = await reader.next()
+    assert result == ("reset", {"reason": "unknown", "id": reader.last_id})
     booking = await book(node, ann)
     assert (await reader.event())["data"]["booking_id"] == booking["id"], "it goes on from now"
 
@@ -186,9 +186,9 @@ async def test_a_place_that_is_no_longer_kept_is_a_reset(node: Node, monkeypatch
     for number in range(6):
         await book(node, ann, hours=number)
     reader = Reader(await node.get(STREAM, ann, Last_Event_ID=old))
-    told = await reader.next()
-    assert told is not None
-    assert (told[0], told[1]["reason"]) == ("reset", "too-old")
+    result = await reader.next()
+    assert result is not None
+    assert (result[0], result[1]["reason"]) == ("reset", "too-old")
     page = await (await node.get(f"{STREAM}?after={old}", ann)).json()
     assert (page["reset"], len(page["items"])) == (True, 4)
     page = await (await node.get(f"{STREAM}?limit=9", ann)).json()
@@ -204,9 +204,9 @@ async def test_a_reader_that_falls_out_of_the_window_is_told(
     stream.place = (1, 0)
     monkeypatch.setattr(feed_module, "FEED_EVENTS_KEPT", 1)
     await book(node, ann)
-    told = await reader.next()
-    assert told is not None
-    assert told[0] == "reset"
+    result = await reader.next()
+    assert result is not None
+    assert result[0] == "reset"
 
 
 async def test_filters(node: Node) -> None:
@@ -339,9 +339,9 @@ async def test_heartbeats_move_the_place(node: Node, monkeypatch: pytest.MonkeyP
     reading = asyncio.ensure_future(reader.next())
     await until(lambda: reader.comments > 2 and reader.last_id > before)
     await book(node, ann, "D1", space="berlin")
-    told = await reading
-    assert told is not None
-    assert told[1]["type"] == "deskraft.seat.state"
+    result = await reading
+    assert result is not None
+    assert result[1]["type"] == "deskraft.seat.state"
 
 
 async def test_bounds_of_streams(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -460,9 +460,9 @@ async def test_five_hundred_streams(node: Node, monkeypatch: pytest.MonkeyPatch)
     """All of them get everything, in order; each event is made into bytes once for all who see the same."""
     made: list[Any] = []
 
-    def counted(*told: Any) -> Any:
-        made.append(told)
-        return cloud_event(*told)
+    def counted(*result: Any) -> Any:
+        made.append(result)
+        return cloud_event(*result)
 
     monkeypatch.setattr(encoder, "cloud_event", counted)
     ann = await node.user("ann")
@@ -474,8 +474,8 @@ async def test_five_hundred_streams(node: Node, monkeypatch: pytest.MonkeyPatch)
         bookings = [await book(node, ann, hours=number) for number in range(5)]
         for answer in answers:
             reader = Reader(answer)
-            told = [await reader.event() for _ in bookings]
-            starts = [datetime.fromisoformat(each["data"]["places"][0]["starts_at"]) for each in told]
+            events = [await reader.event() for _ in bookings]
+            starts = [datetime.fromisoformat(each["data"]["places"][0]["starts_at"]) for each in events]
             assert starts == [datetime.fromisoformat(each["starts_at"]) for each in bookings]
         assert len(streams_of(node)) == 500
     assert len(made) == 5

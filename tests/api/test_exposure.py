@@ -172,7 +172,7 @@ async def test_a_guessed_hidden_seat_gets_the_answer_of_an_unknown_one(node: Nod
     own = await good(await book(node, bob, seat_id="A2"), 201)
     await good(await book(node, admin), 201)
 
-    async def answers(seat_id, time):
+    async def responses(seat_id, time):
         wish = {"space_id": "hq", "seat_id": seat_id, "starts_at": time}
         requests = (
             ("/api/v1/bookings", wish),
@@ -195,7 +195,7 @@ async def test_a_guessed_hidden_seat_gets_the_answer_of_an_unknown_one(node: Nod
         f"{DAY}T03:00:00+03:00",
         "2026-01-05T10:00:00+03:00",
     ):
-        assert await answers("A1", time) == await answers("Z9", time)
+        assert await responses("A1", time) == await responses("Z9", time)
 
 
 async def test_whoever_knows_a_hidden_seat_gets_the_real_reason(node: Node) -> None:

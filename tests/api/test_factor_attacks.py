@@ -21,7 +21,17 @@ from tests.api import test_passkeys as passkeys
 from tests.api.conftest import PASSWORD, SECRET_LINE, Node, expect_problem
 from tests.api.examples import example_of
 from tests.api.identity_provider import Visitor, identity_provider
-from tests.api.test_factors import AUTH, ME, USERS, administrator, enrol, log_in, next_code, ticket_of, told
+from tests.api.test_factors import (
+    AUTH,
+    ME,
+    USERS,
+    administrator,
+    enrol,
+    log_in,
+    next_code,
+    read_response,
+    ticket_of,
+)
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 
@@ -39,7 +49,8 @@ async def test_a_log_in_from_before_the_enrolment_is_not_answered_again(node: No
     await node.register("alice")
     body = {"login": "alice", "password": PASSWORD}
     await enrol(
-        node, (await told(await node.post(f"{AUTH}/login", body, Idempotency_Key="1")))["access_token"]
+        node,
+        (await read_response(await node.post(f"{AUTH}/login", body, Idempotency_Key="1")))["access_token"],
     )
     await expect_problem(await node.post(f"{AUTH}/login", body, Idempotency_Key="1"), 403, "factor-needed")
 
@@ -56,11 +67,11 @@ async def test_a_recorded_log_in_by_passkey_is_answered_for_five_minutes(node: N
 async def test_a_secret_is_shown_again_only_after_a_step_up(node: Node, path: str) -> None:
     alice, path = await enrol(node, await administrator(node)), path.format(await node.register("bob"))
     body = {"name": "job", "scopes": ["admin:backup"]} if path.endswith("tokens") else {}
-    first = await told(await node.post(path, body, alice.token, Idempotency_Key="1"))
+    first = await read_response(await node.post(path, body, alice.token, Idempotency_Key="1"))
     node.replica.advance(300)
     await expect_problem(await node.post(path, body, alice.token, Idempotency_Key="1"), 403, "step-up-needed")
     assert (await node.post(f"{AUTH}/step-up", {"code": next_code(node, alice.secret)}, alice.token)).ok
-    assert await told(await node.post(path, body, alice.token, Idempotency_Key="1")) == first
+    assert await read_response(await node.post(path, body, alice.token, Idempotency_Key="1")) == first
     assert (await node.post(f"{AUTH}/logout", {}, alice.token)).ok
     assert (await node.post(path, body, alice.token, Idempotency_Key="1")).status == 401
 
@@ -68,16 +79,16 @@ async def test_a_secret_is_shown_again_only_after_a_step_up(node: Node, path: st
 async def test_a_forgotten_key_does_not_renew_codes_to_the_same_ones(node: Node) -> None:
     alice, state, path = await enrol(node, await node.user()), node.replica.state, f"{ME}/recovery-codes"
     assert (await node.post(path, {}, alice.token, Idempotency_Key="1")).ok
-    state.idempotency.forget(list(state.accounts.factors))  # as after a day
+    state.idempotency.purge(list(state.accounts.factors))  # as after a day
     await expect_problem(await node.post(path, {}, alice.token, Idempotency_Key="1"), 422, "key-reused")
 
 
 async def test_of_the_notifications_only_the_address_needs_a_step_up(node: Node) -> None:
     alice, path = await enrol(node, await node.user()), f"{ME}/notifications"
     body = example_of("PUT", "/api/v1/me/notifications")
-    await told(await node.put(path, body, alice.token))
+    await read_response(await node.put(path, body, alice.token))
     node.replica.advance(300)
-    await told(await node.put(path, body | {"language": "ru"}, alice.token))
+    await read_response(await node.put(path, body | {"language": "ru"}, alice.token))
     for other in ("thief@example.org", None):
         await expect_problem(
             await node.put(path, body | {"address": other}, alice.token), 403, "step-up-needed"
@@ -87,7 +98,7 @@ async def test_of_the_notifications_only_the_address_needs_a_step_up(node: Node)
 async def test_this_was_not_me_ends_a_log_in_that_waits(node: Node) -> None:
     alice = await enrol(node, await node.user())
     body = {"ticket": await ticket_of(node), "code": next_code(node, alice.secret)}
-    number = (await told(await node.get(f"{ME}/security-log", alice.token)))["items"][0]["number"]
+    number = (await read_response(await node.get(f"{ME}/security-log", alice.token)))["items"][0]["number"]
     assert (await node.post(f"{ME}/security-log/{number}/not-me", {}, alice.token)).ok
     await expect_problem(await node.post(f"{AUTH}/factor", body), 403, "ticket-ended")
     assert (await log_in(node, body["code"])).ok
@@ -157,12 +168,12 @@ async def test_the_operator_lets_an_administrator_in_once(
     file.write_text(SECRET_LINE)
     code = json.loads(CliRunner().invoke(main, words).stdout)["code"]
     await expect_problem(await node.post(f"{AUTH}/factor", {"code": code}), 422, "wrong-factor")
-    token = (await told(await log_in(node, code)))["access_token"]
+    token = (await read_response(await log_in(node, code)))["access_token"]
     await expect_problem(await log_in(node, code), 422, "wrong-factor")
     assert ("factor-accepted", "operator-code") in {
         (each.what, each.detail) for each in node.replica.state.security.records.values()
     }
-    (lost,) = (await told(await node.get(f"{ME}/factors", token)))["items"]
+    (lost,) = (await read_response(await node.get(f"{ME}/factors", token)))["items"]
     assert (await node.delete(f"{ME}/factors/{lost['id']}", token)).ok
     await enrol(node, token)
     await expect_problem(await log_in(node, code), 422, "wrong-factor")
@@ -182,18 +193,18 @@ async def test_single_sign_on_at_the_command_line_asks_for_the_code(
 
     async def browse(url: str) -> None:
         while url:
-            url = (await visitor.ask("GET", url)).headers.get("Location", "")
+            url = (await visitor.request("GET", url)).headers.get("Location", "")
 
     monkeypatch.setattr("deskraft.client._node_selection.NodeSelection.learn", lambda *_, **__: None)
     monkeypatch.setattr("webbrowser.open", lambda url: asyncio.run_coroutine_threadsafe(browse(url), loop))
     async with identity_provider(node):
         await visitor.log_in()
         ada = await enrol(node, (await visitor.me())["token"], "")
-        for typed, said in (
+        for typed, response in (
             ("", "DESKRAFT_CODE"),
             ("x", "not accepted"),
             (next_code(node, ada.secret), "Logged in as ada"),
         ):
             result = await asyncio.to_thread(CliRunner().invoke, main, ["login", "--sso"], typed, environment)
-            assert said in result.output
+            assert response in result.output
     assert len(node.replica.state.sso.sessions) == 2

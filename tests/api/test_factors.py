@@ -16,7 +16,7 @@ from click.testing import CliRunner
 from yarl import URL
 
 from deskraft.api.accounts.factors import codes
-from deskraft.api.app import API_CALLS, SERVICES
+from deskraft.api.app import API_ROUTES, SERVICES
 from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.client._async_client import Client
 from deskraft.console import main
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 AUTH, ME, USERS, POLICY = "/api/v1/auth", "/api/v1/me", "/api/v1/admin/users", "/api/v1/admin/factor-policy"
 
 
-async def told(answer: ClientResponse) -> Any:
+async def read_response(answer: ClientResponse) -> Any:
     assert answer.ok, await answer.text()
     return await answer.json()
 
@@ -49,10 +49,14 @@ class Enrolled:
 
 
 async def enrol(node: Node, token: str, password: str = PASSWORD) -> Enrolled:
-    setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp", "password": password}, token))
+    setup = await read_response(
+        await node.post(f"{ME}/factor-setup", {"kind": "totp", "password": password}, token)
+    )
     body = {"ticket": setup["ticket"], "name": "Phone", "code": next_code(node, setup["secret"])}
     first, again = [
-        await told(await node.post(f"{ME}/factors", body, token, Idempotency_Key=setup["secret"][:8]))
+        await read_response(
+            await node.post(f"{ME}/factors", body, token, Idempotency_Key=setup["secret"][:8])
+        )
         for _ in range(2)
     ]
     assert first == again
@@ -75,7 +79,9 @@ async def log_in(node: Node, code: str) -> ClientResponse:
 
 async def access_token(node: Node, token: str, *scopes: str) -> str:
     return str(
-        (await told(await node.post(f"{ME}/tokens", {"name": "job", "scopes": scopes}, token)))["token"]
+        (await read_response(await node.post(f"{ME}/tokens", {"name": "job", "scopes": scopes}, token)))[
+            "token"
+        ]
     )
 
 
@@ -95,18 +101,22 @@ async def test_a_code_works_once_and_a_lost_answer_is_given_again(node: Node) ->
     for code in (next_code(node, alice.secret), alice.recovery[0].upper()):
         body = {"ticket": await ticket_of(node), "code": code}
         first, again = [
-            await told(await node.post(f"{AUTH}/factor", body, Idempotency_Key=code)) for _ in range(2)
+            await read_response(await node.post(f"{AUTH}/factor", body, Idempotency_Key=code))
+            for _ in range(2)
         ]
         assert first == again
         await expect_problem(
             await node.post(f"{AUTH}/factor", body | {"code": "x"}, Idempotency_Key=code), 422, "key-reused"
         )
         await expect_problem(await log_in(node, code), 422, "wrong-factor")
-    renewed = (await told(await node.post(f"{ME}/recovery-codes", {}, alice.token)))["recovery_codes"]
+    renewed = (await read_response(await node.post(f"{ME}/recovery-codes", {}, alice.token)))[
+        "recovery_codes"
+    ]
     assert [(await log_in(node, each)).status for each in (alice.recovery[1], renewed[1])] == [422, 200]
     await node.client.app[SERVICES].failures.flush()
     recorded = {
-        each["what"] for each in (await told(await node.get(f"{ME}/security-log", alice.token)))["items"]
+        each["what"]
+        for each in (await read_response(await node.get(f"{ME}/security-log", alice.token)))["items"]
     }
     assert recorded >= {
         "factor-added",
@@ -136,7 +146,9 @@ async def test_a_stolen_session_enrols_nothing_and_ends_with_the_first_factor(no
     await expect_problem(
         await node.post(f"{ME}/factor-setup", {"kind": "totp"}, thief), 403, "wrong-password"
     )
-    setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp", "password": PASSWORD}, token))
+    setup = await read_response(
+        await node.post(f"{ME}/factor-setup", {"kind": "totp", "password": PASSWORD}, token)
+    )
     body = {"ticket": setup["ticket"], "name": "x", "code": next_code(node, setup["secret"])}
     await expect_problem(await node.post(f"{ME}/factors", body, thief), 403, "ticket-ended")
     await expect_problem(await node.post(f"{ME}/factors", body | {"code": "ж"}, token), 422, "wrong-factor")
@@ -148,7 +160,7 @@ async def test_a_stolen_session_enrols_nothing_and_ends_with_the_first_factor(no
         200,
     ]
     assert (await node.post(f"{AUTH}/refresh", {"refresh_token": stolen["refresh_token"]})).status == 401
-    answer = await browser.ask("POST", f"{AUTH}/browser", json={"login": "alice", "password": PASSWORD})
+    answer = await browser.request("POST", f"{AUTH}/browser", json={"login": "alice", "password": PASSWORD})
     assert (answer.status, await browser.me()) == (403, {})
 
 
@@ -164,7 +176,7 @@ async def test_a_password_reset_ends_tickets_and_leaves_the_factor(node: Node) -
     ).ok
     await expect_problem(await node.post(f"{AUTH}/factor", body), 401, "credentials-changed")
     await ticket_of(node, "plum kettle orbit")
-    reset = await told(await node.post(f"{USERS}/{user_id}/reset-password", {}, await node.admin()))
+    reset = await read_response(await node.post(f"{USERS}/{user_id}/reset-password", {}, await node.admin()))
     body["ticket"] = await ticket_of(node, reset["one_time_password"])
     node.replica.advance(300)
     await expect_problem(await node.post(f"{AUTH}/factor", body), 403, "ticket-ended")
@@ -181,7 +193,7 @@ async def test_single_sign_on_asks_for_the_factor_too(node: Node) -> None:
         assert await second.me() == {}
         body = {"ticket": ticket, "code": ada.recovery[0]}
         await expect_problem(await node.post(f"{AUTH}/browser/factor", body), 403, "foreign-page")
-        assert (await second.ask("POST", f"{AUTH}/browser/factor", json=body)).ok
+        assert (await second.request("POST", f"{AUTH}/browser/factor", json=body)).ok
         assert ((await second.me())["login"], len(node.replica.state.sso.sessions)) == ("ada", 2)
         await expect_problem(
             await node.post(f"{AUTH}/factor", body | {"code": ada.recovery[1]}), 403, "sso-failed"
@@ -192,7 +204,9 @@ async def test_the_policy_goes_by_role_and_leaves_a_way_in(node: Node) -> None:
     alice, clerk, bob = await administrator(node), await node.user("clerk"), await node.user("bob")
     assert (
         await node.post(
-            f"{USERS}/{(await told(await node.get(ME, clerk)))['id']}/staff", {"staff_of": ["hq"]}, alice
+            f"{USERS}/{(await read_response(await node.get(ME, clerk)))['id']}/staff",
+            {"staff_of": ["hq"]},
+            alice,
         )
     ).ok
     await expect_problem(await node.put(POLICY, {"required_of": "admins"}, alice), 403, "factor-setup-needed")
@@ -208,15 +222,15 @@ async def test_the_policy_goes_by_role_and_leaves_a_way_in(node: Node) -> None:
     await expect_problem(await node.post("/book", wish, bob), 403, "factor-setup-needed")
     await enrol(node, bob)
     assert (await node.post("/book", wish, bob)).ok
-    (factor,) = (await told(await node.get(f"{ME}/factors", bob)))["items"]
+    (factor,) = (await read_response(await node.get(f"{ME}/factors", bob)))["items"]
     await expect_problem(await node.delete(f"{ME}/factors/{factor['id']}", bob), 409, "last-factor")
 
 
 async def test_under_a_policy_a_service_account_works_but_promotes_nobody(node: Node) -> None:
     alice, path = (await enrol(node, await administrator(node))).token, "/api/v1/admin/service-accounts"
     assert (await node.put(POLICY, {"required_of": "everybody"}, alice)).ok
-    service = await told(await node.post(path, {"login": "robot", "role": "admin"}, alice))
-    made = await told(
+    service = await read_response(await node.post(path, {"login": "robot", "role": "admin"}, alice))
+    made = await read_response(
         await node.post(f"{path}/{service['id']}/tokens", {"name": "job", "scopes": ["admin:people"]}, alice)
     )
     bob = f"{USERS}/{await node.register('bob')}"
@@ -233,14 +247,14 @@ async def issuer(node: Node):
 async def test_every_sensitive_call_needs_a_step_up(node: Node, issuer: str) -> None:
     alice, bob = await enrol(node, await administrator(node)), await node.register("bob")
     program = await access_token(node, alice.token, "admin:people", "admin:reports")
-    setup = await told(await node.post(f"{ME}/factor-setup", {"kind": "totp"}, alice.token))
+    setup = await read_response(await node.post(f"{ME}/factor-setup", {"kind": "totp"}, alice.token))
     node.replica.advance(300)
     bodies = {
         "NewFactorBody": {"ticket": setup["ticket"], "name": "x", "code": next_code(node, setup["secret"])},
         "SettingsBody": {"backups": None},
         "ProviderBody": {"name": "x", "issuer": issuer, "client_id": "x"},
     }
-    calls = {f"{call.method} {call.path}": call for call in API_CALLS if call.step_up}
+    calls = {f"{call.method} {call.path}": call for call in API_ROUTES if call.step_up}
     assert len(calls) >= 40
     answers = {}
     for name, call in calls.items():
@@ -267,7 +281,7 @@ async def test_every_sensitive_call_needs_a_step_up(node: Node, issuer: str) -> 
 
 async def test_no_secret_is_stored_or_exported_and_erasing_leaves_nothing(node: Node) -> None:
     alice = await enrol(node, await node.user())
-    exported = await told(await node.get(f"{ME}/export", alice.token))
+    exported = await read_response(await node.get(f"{ME}/export", alice.token))
     assert [(each["kind"], each["name"]) for each in exported["factors"]] == [("totp", "Phone")]
     (own,) = node.replica.state.accounts.factors.values()
     assert base64.b32decode(alice.secret) not in own.factors[0].seed

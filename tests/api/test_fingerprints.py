@@ -5,7 +5,7 @@ import hashlib
 import msgspec
 import pytest
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 from deskraft.api.core import fingerprints
 from deskraft.api.core.json_body import decode_body
 from tests.api.conftest import SECRET, expect_problem
@@ -67,7 +67,7 @@ def hashed(method, path, text):
 
 
 def body_of(method, route, text):
-    (call,) = (each for each in API_CALLS if (each.method, each.path) == (method, route))
+    (call,) = (each for each in API_ROUTES if (each.method, each.path) == (method, route))
     return decode_body(text.encode(), call.body)
 
 

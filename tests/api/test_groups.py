@@ -14,14 +14,14 @@ from tests.api.test_admin_spaces import AT_TEN, DAY, HQ, book, good, slots, spac
 from tests.api.test_front_desk import id_of
 
 GROUPS = "/api/v1/admin/groups"
-FOUNDERS = {"id": "founders", "name": "Founders"}
-NAMES = [FOUNDERS]
+INITIAL_MEMBERS = {"id": "founders", "name": "Founders"}
+NAMES = [INITIAL_MEMBERS]
 
 
 async def kept(node: Node, **more: Any) -> str:
     """The administrator, who has put A1 into the attic and keeps that for the founders."""
     admin = await node.admin()
-    await good(await node.post(GROUPS, FOUNDERS, admin), 201)
+    await good(await node.post(GROUPS, INITIAL_MEMBERS, admin), 201)
     await good(await node.patch(HQ + "/seats/A1", {"zone": "attic"}, admin))
     rules = {"zone": "attic", "groups": ["founders"], **more}
     await good(await node.patch(HQ, {"zone_rules": [rules]}, admin))
@@ -30,10 +30,10 @@ async def kept(node: Node, **more: Any) -> str:
 
 async def test_groups_are_made_named_filled_and_removed(node: Node) -> None:
     admin, alice = await node.admin(), await node.user()
-    answer = await node.post(GROUPS, FOUNDERS, admin)
+    answer = await node.post(GROUPS, INITIAL_MEMBERS, admin)
     assert answer.headers["Location"] == f"{GROUPS}/founders"
-    assert await good(answer, 201) == {**FOUNDERS, "count": 0}
-    await expect_problem(await node.post(GROUPS, FOUNDERS, admin), 409, "group-exists")
+    assert await good(answer, 201) == {**INITIAL_MEMBERS, "count": 0}
+    await expect_problem(await node.post(GROUPS, INITIAL_MEMBERS, admin), 409, "group-exists")
     path, alice_id = f"{GROUPS}/founders", await id_of(node, alice)
     assert (await node.post(path + "/members", {"add": [alice_id]}, admin)).status == 204
     assert (await node.patch(path, {"name": "Founders of 2019"}, admin)).status == 204
@@ -51,7 +51,7 @@ async def test_groups_are_made_named_filled_and_removed(node: Node) -> None:
 
 
 async def test_groups_are_for_administrators(node: Node) -> None:
-    await node.post(GROUPS, FOUNDERS, await node.admin())
+    await node.post(GROUPS, INITIAL_MEMBERS, await node.admin())
     alice, path = await node.user(), f"{GROUPS}/founders"
     for answer in (
         await node.get(GROUPS, alice),
@@ -76,7 +76,7 @@ async def test_groups_are_for_administrators(node: Node) -> None:
 )  # fmt: skip
 async def test_members_that_cannot_be(node: Node, body: dict[str, Any], status: int, code: str) -> None:
     admin = await node.admin()
-    await node.post(GROUPS, FOUNDERS, admin)
+    await node.post(GROUPS, INITIAL_MEMBERS, admin)
     await expect_problem(await node.post(f"{GROUPS}/founders/members", body, admin), status, code)
 
 
@@ -164,13 +164,13 @@ async def test_a_hidden_zone_is_shown_to_those_who_may_book_there(node: Node) ->
 
 async def test_a_group_has_limits_of_its_own(node: Node) -> None:
     admin, alice, bob = await node.admin(), await node.user(), await node.user("bobby")
-    await good(await node.post(GROUPS, FOUNDERS, admin), 201)
+    await good(await node.post(GROUPS, INITIAL_MEMBERS, admin), 201)
     await node.post(f"{GROUPS}/founders/members", {"add": [await id_of(node, alice)]}, admin)
     limits = [{"group": "founders", "policy": {"longest_minutes": 120}}]
     body = {"policy": {"longest_minutes": 60}, "group_policies": limits}
     await good(await node.patch(HQ, body, admin))
     shown = (await space(node))["group_policies"]
-    assert [(each["group"], each["policy"]["longest_minutes"]) for each in shown] == [(FOUNDERS, 120)]
+    assert [(each["group"], each["policy"]["longest_minutes"]) for each in shown] == [(INITIAL_MEMBERS, 120)]
     await expect_problem(await book(node, bob, slots=2), 422, "too-long")
     await good(await book(node, alice, slots=2), 201)
     await expect_problem(await node.delete(f"{GROUPS}/founders", admin), 409, "group-in-use")

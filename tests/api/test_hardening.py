@@ -17,7 +17,7 @@ from deskraft.api.accounts.sso.logout import LOGOUT_EVENT
 from deskraft.api.app import SERVICES
 from deskraft.console import main
 from deskraft.node.config.authentication import is_breached, take_authentication
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.identity_provider import OIDC, Visitor, identity_provider
 from tests.api.test_factors import (
@@ -29,8 +29,8 @@ from tests.api.test_factors import (
     enrol,
     log_in,
     next_code,
+    read_response,
     ticket_of,
-    told,
 )
 
 END_ALL, START = "/api/v1/admin/end-sessions", f"{OIDC}/corp/start"
@@ -107,7 +107,7 @@ async def test_a_strict_step_up_gives_an_old_token_nothing(node: Node) -> None:
     await expect_problem(
         await node.post(f"{AUTH}/step-up", {"code": code}, alice.token), 403, "fresh-login-needed"
     )
-    new = (await told(await log_in(node, code)))["access_token"]
+    new = (await read_response(await log_in(node, code)))["access_token"]
     assert [(await node.post(f"{ME}/recovery-codes", {}, each)).status for each in (alice.token, new)] == [
         403,
         200,
@@ -120,7 +120,7 @@ async def test_a_strict_step_up_ends_the_session_that_the_browser_had(node: Node
     configure(node, strict_step_up=strict)
     for right in (True, True, False):
         body = {"ticket": await ticket_of(node), "code": next_code(node, alice.secret) if right else "wrong"}
-        assert (await browser.ask("POST", f"{AUTH}/browser/factor", json=body)).ok == right
+        assert (await browser.request("POST", f"{AUTH}/browser/factor", json=body)).ok == right
         tokens.append((await browser.me())["token"])
     assert [(await node.get(ME, each)).ok for each in (*tokens, alice.token)] == [
         not strict,
@@ -234,7 +234,7 @@ async def test_a_breached_password_is_refused_and_a_lost_list_lets_none_pass(
         await node.post(f"{ME}/password", {"old_password": PASSWORD, "new_password": leaked}, alice),
     ):
         assert "breach" in (await expect_problem(answer, 422, "weak-password"))["detail"]
-    await told(await node.post(f"{AUTH}/register", {"login": "bob", "password": PASSWORD}))
+    await read_response(await node.post(f"{AUTH}/register", {"login": "bob", "password": PASSWORD}))
     path.unlink()
     await expect_problem(
         await node.post(f"{AUTH}/register", {"login": "eve", "password": leaked}), 503, "unavailable"
@@ -254,5 +254,5 @@ def test_every_line_of_a_list_is_found_and_no_other(tmp_path: Path, ending: str)
 @pytest.mark.parametrize("text", ["", "hunter2\n", "\n".join(hashes("a", "b")[::-1])])
 def test_a_wrong_list_is_a_mistake(tmp_path: Path, text: str) -> None:
     (tmp_path / "list").write_text(text)
-    with pytest.raises(Mistake):
+    with pytest.raises(ConfigValueError):
         take_authentication("authentication", {"breached_passwords": "list"}, tmp_path)

@@ -23,7 +23,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
-from deskraft.api.app import API_CALLS, SERVICES, build_app, metrics_app
+from deskraft.api.app import API_ROUTES, SERVICES, build_app, metrics_app
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import MemberTokens
 from deskraft.api.core import aiohttp_server
@@ -32,7 +32,7 @@ from deskraft.api.core.endpoint import MAX_BODY_BYTES
 from deskraft.api.core.problems import KINDS
 from deskraft.node.config.web import WebConfig
 from deskraft.node.replica import (
-    NoRoomError,
+    DiskFullError,
     NotYetError,
     OutcomeUnknownError,
     OverloadedError,
@@ -225,7 +225,7 @@ async def test_failures_of_the_cluster_become_the_right_problems(node: Node) -> 
         answer = await node.post(BOOKINGS, AT_TEN, token)
         await expect_problem(answer, status, code)
         assert int(answer.headers["Retry-After"]) >= 1
-    replica.failure = NoRoomError("disks are low")
+    replica.failure = DiskFullError("disks are low")
     answer = await node.post(BOOKINGS, AT_TEN, token, Idempotency_Key="kept?")
     assert "Retry-After" not in answer.headers  # RFC 4918, 11.5: not to be repeated by itself
     await expect_problem(answer, 507, "no-room")
@@ -345,9 +345,9 @@ async def test_a_node_tells_what_it_has_seen(node: Node) -> None:
     node.replica.seen.leader(None, 8)
     node.replica.advance(5)
     node.replica.seen.peer("n3", True, 8)
-    told = await (await node.get("/api/v1/cluster/sightings")).json()
-    assert told["node_id"] == "n1"
-    items = [(each["at"][11:19], each["kind"], each["member_id"], each["term"]) for each in told["items"]]
+    body = await (await node.get("/api/v1/cluster/sightings")).json()
+    assert body["node_id"] == "n1"
+    items = [(each["at"][11:19], each["kind"], each["member_id"], each["term"]) for each in body["items"]]
     assert items == [
         ("12:00:05", "heard", "n3", 8),
         ("12:00:00", "no-leader", None, 8),
@@ -370,13 +370,13 @@ async def test_a_node_tells_what_it_finds_out_about_its_machine(
     with ExitStack() as files:
         for _ in range(20):
             files.enter_context(open(os.devnull))  # noqa: ASYNC230 - to have it open
-        told = await (await node.get("/api/v1/cluster/diagnosis")).json()
+        body = await (await node.get("/api/v1/cluster/diagnosis")).json()
     after = await (await node.get("/api/v1/cluster/diagnosis")).json()
-    assert told["node_id"] == "n1" and told["unknown_timezones"] == ["Europe/Berlin"]
-    assert told["open_files"] >= after["open_files"] + 20
-    assert 0 < told["memory_bytes"] < told["max_memory_bytes"]
-    assert re.fullmatch(r"20\d\d[a-z]|", told["timezone_data"])
-    assert told["secrets"] == list(SECRET.kids)
+    assert body["node_id"] == "n1" and body["unknown_timezones"] == ["Europe/Berlin"]
+    assert body["open_files"] >= after["open_files"] + 20
+    assert 0 < body["memory_bytes"] < body["max_memory_bytes"]
+    assert re.fullmatch(r"20\d\d[a-z]|", body["timezone_data"])
+    assert body["secrets"] == list(SECRET.kids)
 
 
 async def test_liveness_readiness_and_cluster(node: Node) -> None:
@@ -537,7 +537,7 @@ async def test_cors_is_for_the_members_alone(node: Node) -> None:
 async def test_the_document_has_every_call_and_its_references_lead_somewhere(node: Node) -> None:
     document = await (await node.get("/openapi.json")).json()
     assert document["openapi"] == "3.1.0"
-    for call in API_CALLS:
+    for call in API_ROUTES:
         operation = document["paths"][call.path][call.method.lower()]
         assert {str(status) for status in call.answers} <= set(operation["responses"])
     operations = [op for path in document["paths"].values() for op in path.values()]
@@ -664,21 +664,21 @@ async def test_lists_and_days_are_compressed_for_whoever_takes_that(node: Node) 
     """Each coding has an ETag of its own, by which it is read again; what may hold a secret is sent as it is."""
     day = "/api/v1/spaces/berlin/availability?date=2026-12-01"
     url = node.client.make_url(day)
-    told = {}
+    result = {}
     for accepted in ("gzip", "identity"):
         headers = {"Accept-Encoding": accepted}
         async with node.client.session.get(url, headers=headers, auto_decompress=False) as answer:
             assert "Accept-Encoding" in answer.headers.getall("Vary")
-            told[accepted] = (answer.headers.get("Content-Encoding"), await answer.read())
+            result[accepted] = (answer.headers.get("Content-Encoding"), await answer.read())
             headers["If-None-Match"] = answer.headers["ETag"]
             assert answer.headers["ETag"].startswith("W/") == (accepted == "gzip")
         async with node.client.session.get(url, headers=headers) as again:
             assert again.status == 304
             assert "Accept-Encoding" in again.headers.getall("Vary")
-    assert told["gzip"][0] == "gzip"
-    assert told["identity"][0] is None
-    assert gzip.decompress(told["gzip"][1]) == told["identity"][1]
-    assert len(told["gzip"][1]) * 4 < len(told["identity"][1])
+    assert result["gzip"][0] == "gzip"
+    assert result["identity"][0] is None
+    assert gzip.decompress(result["gzip"][1]) == result["identity"][1]
+    assert len(result["gzip"][1]) * 4 < len(result["identity"][1])
     secret = await node.get("/api/v1/me", await node.user("alice"), Accept_Encoding="gzip")
     assert "Content-Encoding" not in secret.headers
 

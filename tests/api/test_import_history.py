@@ -36,7 +36,7 @@ def errors(view):
     return [(each["line"], each["code"]) for each in view["lines"]]
 
 
-def assert_sound(state):
+def assert_valid(state):
     assert complaints(state) == differences(state) == []
     assert restore(state.freeze().chunks()).checksum() == state.checksum()
 
@@ -81,7 +81,7 @@ async def test_history_appears_in_lists_and_reports_and_old_rows_take_no_memory(
     assert (await report.json())["taken_minutes"] == 120
     taken = {"space_id": "hq", "seat_id": "A3", "starts_at": "2026-11-22T16:00:00+03:00"}
     await expect_problem(await node.post("/api/v1/bookings", taken, alice), 409, "seat-taken")
-    assert_sound(state)
+    assert_valid(state)
 
 
 async def test_history_causes_no_event_reminder_or_no_show_then_or_later(node):
@@ -99,7 +99,7 @@ async def test_history_causes_no_event_reminder_or_no_show_then_or_later(node):
     assert not {each for each in kinds if not each.startswith(("Session", "Security"))}
     assert (state.archive.mark.rows, len(state.bookings.by_id)) == (6, 0)
     assert set(await stored(node, "bookings", "status", "guest")) == {("completed", "")}
-    assert_sound(state)
+    assert_valid(state)
 
 
 @pytest.mark.parametrize("days", [0, 60])
@@ -179,7 +179,7 @@ async def test_erasure_and_retention_reach_history(node):
 
     assert erased.status in (200, 204), await erased.text()
     assert set(await stored(node, "bookings", "login", "note")) == {("", "")}
-    assert_sound(state)
+    assert_valid(state)
 
 
 async def test_one_request_does_not_read_a_large_archive(node, monkeypatch):

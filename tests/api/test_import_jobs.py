@@ -15,11 +15,11 @@ from deskraft.api.spaces.imports.jobs import parsing, runner, worker
 from deskraft.client._async_client import Client
 from deskraft.client.admin import import_jobs
 from deskraft.client.errors import Refused
-from deskraft.node.replica import NoRoomError, OutcomeUnknownError
+from deskraft.node.replica import DiskFullError, OutcomeUnknownError
 from deskraft.statemachine.spaces.imports import rules
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from tests.api.conftest import expect_problem, serving
-from tests.api.test_import_history import assert_sound, errors, tally
+from tests.api.test_import_history import assert_valid, errors, tally
 from tests.api.test_table_files import stored
 from tests.api.test_table_reader import workbook
 
@@ -36,9 +36,9 @@ def request_seconds():
 def small(monkeypatch):
     """Parts of ten rows, and the worker's code without its process."""
 
-    async def parse(task, pieces, progress):
+    async def parse(task, chunks, progress):
         messages = []
-        worker.parse(task, b"".join(pieces), lambda each: messages.append(msgpack.encode(each)))
+        worker.parse(task, b"".join(chunks), lambda each: messages.append(msgpack.encode(each)))
         return parsing.collect(task, iter(messages).__next__, progress)
 
     monkeypatch.setattr(parsing, "parse", parse)
@@ -51,7 +51,7 @@ def daily(first, size, who="alice"):
     return "".join(f"A1,{day} 10:00,{day} 12:00,{who}\n" for day in days)
 
 
-def piece(offset, data):
+def chunk(offset, data):
     return {"offset": offset, "data": base64.b64encode(data).decode()}
 
 
@@ -72,7 +72,7 @@ async def outcome(node, token, path):
 async def run(node, table, what="bookings", **more):
     token, data = await node.admin(), table if isinstance(table, bytes) else table.encode()
     path = await create(node, token, data, what, **more)
-    assert (await node.put(f"{path}/file", piece(0, data), token)).status == 200
+    assert (await node.put(f"{path}/file", chunk(0, data), token)).status == 200
     return await outcome(node, token, path)
 
 
@@ -129,7 +129,7 @@ async def test_a_dry_run_waits_and_is_checked_again_when_started(node, small):
     job = await outcome(node, token, job["path"])
 
     assert (job["status"], tally(job["result"]), job["done"], job["total"]) == ("done", (55, 5, 0), 55, 55)
-    assert_sound(node.replica.state)
+    assert_valid(node.replica.state)
 
 
 async def test_one_bad_row_anywhere_refuses_the_whole_file(node, small):
@@ -167,7 +167,7 @@ async def test_a_stopped_job_resumes_with_the_same_file(node, small, monkeypatch
     await node.user()
 
     async def full(_):
-        raise NoRoomError
+        raise DiskFullError
 
     before_part(node, monkeypatch, part, full)
     table = HEAD + daily("2027-01-01", 25) + daily("2024-01-01", 25)
@@ -197,7 +197,7 @@ async def test_a_job_stops_when_its_administrator_loses_access(node, small, monk
 
     before_part(node, monkeypatch, 2, revoke)
     path = await create(node, alice, data)
-    assert (await node.put(f"{path}/file", piece(0, data), alice)).ok
+    assert (await node.put(f"{path}/file", chunk(0, data), alice)).ok
     job = (
         node.client.app[SERVICES]
         .features[runner.ImportJobs]
@@ -277,10 +277,10 @@ async def test_pieces_come_in_order_and_only_from_the_owner(node, small):
         await node.post(JOBS, {"what": "people", "size": 1}, await node.user()), 403, "forbidden"
     )
     path = await create(node, token, data, "people")
-    for wrong in (piece(4, data[4:]), piece(0, data + b"x")):
+    for wrong in (chunk(4, data[4:]), chunk(0, data + b"x")):
         await expect_problem(await node.put(f"{path}/file", wrong, token), 422, "invalid-body")
     for offset, end in ((0, 4), (0, 4), (4, 10), (4, 10)):
-        assert (await node.put(f"{path}/file", piece(offset, data[offset:end]), token)).status == 200
+        assert (await node.put(f"{path}/file", chunk(offset, data[offset:end]), token)).status == 200
     assert tally((await outcome(node, token, path))["result"]) == (1, 0, 0)
     assert (await node.delete(path, token)).status == 204
     await expect_problem(await node.get(path, token), 421, "job-not-here")

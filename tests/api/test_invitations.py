@@ -10,16 +10,16 @@ from deskraft.statemachine.delivery.sinks.model import OpenSink
 from tests.api.conftest import PASSWORD, Node, expect_problem
 
 SETTINGS, OPTIONS = "/api/v1/admin/settings", "/api/v1/auth/options"
-INVITATIONS, ASK = "/api/v1/admin/invitations", "/api/v1/auth/invitation"
+INVITATIONS, REQUEST = "/api/v1/admin/invitations", "/api/v1/auth/invitation"
 REGISTER = "/api/v1/auth/register"
 
 
 async def set_to(node: Node, admin: str, **wanted: Any) -> None:
     answer = await node.patch(SETTINGS, wanted, admin)
     assert answer.status == 200, await answer.text()
-    told = await answer.json()
-    assert {name: told[name] for name in wanted} == wanted
-    assert await (await node.get(SETTINGS, admin)).json() == told
+    body = await answer.json()
+    assert {name: body[name] for name in wanted} == wanted
+    assert await (await node.get(SETTINGS, admin)).json() == body
 
 
 async def sends_mail(node: Node) -> None:
@@ -35,8 +35,8 @@ async def sends_mail(node: Node) -> None:
 
 
 async def options(node: Node) -> tuple[str, bool]:
-    told = await (await node.get(OPTIONS)).json()
-    return told["registration"], told["invitation_by_mail"]
+    body = await (await node.get(OPTIONS)).json()
+    return body["registration"], body["invitation_by_mail"]
 
 
 async def test_closed_doors_tell_no_logins(node: Node) -> None:
@@ -49,7 +49,7 @@ async def test_closed_doors_tell_no_logins(node: Node) -> None:
         answer = await node.post(REGISTER, {"login": login, "password": PASSWORD})
         await expect_problem(answer, 403, "registration-closed")
     await expect_problem(await node.post(INVITATIONS, {}, admin), 403, "registration-closed")
-    await expect_problem(await node.post(ASK, {"address": "a@example.org"}), 403, "registration-closed")
+    await expect_problem(await node.post(REQUEST, {"address": "a@example.org"}), 403, "registration-closed")
 
 
 async def test_an_invitation_is_a_link_for_one_person(node: Node) -> None:
@@ -100,8 +100,8 @@ async def test_people_of_a_domain_ask_for_their_invitation(node: Node) -> None:
     await sends_mail(node)
     await set_to(node, admin, registration="domain", mail_domains=["example.org"])
     assert await options(node) == ("domain", True)
-    await expect_problem(await node.post(ASK, {"address": "ada@example.com"}), 403, "address-not-welcome")
-    assert (await node.post(ASK, {"address": "ada@example.org", "language": "ru"})).status == 202
+    await expect_problem(await node.post(REQUEST, {"address": "ada@example.com"}), 403, "address-not-welcome")
+    assert (await node.post(REQUEST, {"address": "ada@example.org", "language": "ru"})).status == 202
     command = node.replica.commands[-1]
     assert isinstance(command, AskToRegister)
     code = node.client.app[SERVICES].invitation_secrets.new(command.invitation_id)  # as the mail has it
@@ -109,8 +109,8 @@ async def test_people_of_a_domain_ask_for_their_invitation(node: Node) -> None:
     body = {"login": "ada", "password": PASSWORD, "invitation": code}
     assert (await node.post(REGISTER, body)).status == 201
     token = (await node.tokens("ada"))["access_token"]
-    told = await (await node.get("/api/v1/me/notifications", token)).json()
-    assert (told["address"], told["confirmed"], told["kinds"]) == ("ada@example.org", True, [])
+    payload = await (await node.get("/api/v1/me/notifications", token)).json()
+    assert (payload["address"], payload["confirmed"], payload["kinds"]) == ("ada@example.org", True, [])
 
 
 async def test_settings_that_cannot_be(node: Node) -> None:
@@ -122,4 +122,6 @@ async def test_settings_that_cannot_be(node: Node) -> None:
         {"registration": "closed", "backups": None},
     ):
         await expect_problem(await node.patch(SETTINGS, wrong, admin), 422, "invalid-body")
-    await expect_problem(await node.post(ASK, {"address": "ada@example.org"}), 409, "invitation-not-needed")
+    await expect_problem(
+        await node.post(REQUEST, {"address": "ada@example.org"}), 409, "invitation-not-needed"
+    )

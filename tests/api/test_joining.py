@@ -72,7 +72,7 @@ async def test_an_empty_directory_begins_with_the_record(join: Join, replica: Fa
     add(replica)
     config = await config_of(replace(join, wants_vote=False))
     assert (config.cluster, list(config.nodes), config.bootstrap) == ("demo", ["n1", "n2", "n3", "n4"], None)
-    assert config.birth == ConfigurationAt(2, replica.configuration)
+    assert config.initial_configuration == ConfigurationAt(2, replica.configuration)
     assert (config.nodes["n4"].raft, config.nodes["n4"].api, config.wants_vote) == (RAFT, API, False)
     assert config.secret_file == join.secret_file
 
@@ -94,7 +94,7 @@ async def test_the_newest_of_several_answers_counts(join: Join, replica: FakeRep
     await asyncio.sleep(0.1)
     assert not asking.done()
     add(replica)
-    assert (await asyncio.wait_for(asking, 5)).birth.index == 2
+    assert (await asyncio.wait_for(asking, 5)).initial_configuration.index == 2
 
 
 async def test_who_has_not_been_added_is_told_how(join: Join) -> None:
@@ -134,34 +134,38 @@ async def test_nobody_answers(join: Join, replica: FakeReplica) -> None:
 async def test_over_data_nobody_is_asked(join: Join) -> None:
     """The directory knows what it joined; the address may be dead."""
     seats = (MemberEntry("n1", "h1:1", "h1:2", voter=True), MemberEntry("n4", RAFT, API, voter=False))
-    birth = ConfigurationAt(57, Configuration("f0", seats))
+    initial_configuration = ConfigurationAt(57, Configuration("f0", seats))
     join.data_dir.mkdir()
     document = {
         "format": 2,
         "cluster": "demo",
         "node_id": "n4",
         "incarnation": INCARNATION,
-        "birth": birth,
+        "birth": initial_configuration,
         "crc32": 1,
     }
     (join.data_dir / "identity.json").write_bytes(msgspec.json.encode(document))
     config = await config_of(replace(join, servers=(free_url(),)))
-    assert (config.cluster, config.birth, list(config.nodes)) == ("demo", birth, ["n1", "n4"])
+    assert (config.cluster, config.initial_configuration, list(config.nodes)) == (
+        "demo",
+        initial_configuration,
+        ["n1", "n4"],
+    )
 
 
 @pytest.mark.parametrize(
-    ("content", "said"),
+    ("content", "message"),
     [
         (b"{", "identity.json is damaged"),
         (b"\xff", "identity.json is damaged"),
         (b'{"format":1,"cluster":"demo","node_id":"n4","voters":[]}', "created before joining was supported"),
     ],
 )
-async def test_data_that_cannot_be_used(join: Join, content: bytes, said: str) -> None:
+async def test_data_that_cannot_be_used(join: Join, content: bytes, message: str) -> None:
     join.data_dir.mkdir()
     (join.data_dir / "identity.json").write_bytes(content)
     code, text = await refused(join)
-    assert (code, said in text) == (EXIT_FAILED, True)
+    assert (code, message in text) == (EXIT_FAILED, True)
 
 
 async def test_two_clusters_are_not_mixed(join: Join, replica: FakeReplica) -> None:

@@ -17,7 +17,7 @@ from deskraft.api.app import SERVICES
 from deskraft.api.auth.key_upkeep import encrypted, maintain_keys
 from deskraft.api.auth.tokens import AccessTokens
 from deskraft.api.cluster.reload import take_up
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
 from deskraft.node.config.data_keys import decrypt
 from deskraft.node.config.keyring import Keyring
@@ -194,7 +194,7 @@ async def test_secrets_outlive_the_line_that_they_were_made_under(
             tmp_path / "backup",
             replace(CONFIG, data_dir=tmp_path, secret_file=tmp_path / "secret"),
         )
-        file.write_bytes(b"".join(backup.pieces(*node.replica.backup(), backup_keys_of(secret))))
+        file.write_bytes(b"".join(backup.chunks(*node.replica.backup(), backup_keys_of(secret))))
         if "secret" in how:
             (tmp_path / "old").touch(0o600)
             (tmp_path / "old").write_text(SECRET_LINE)
@@ -236,7 +236,7 @@ async def test_a_reload_that_would_lose_data_keys_is_refused(node: Node, tmp_pat
     box = await encrypted(services, SEED, "alice", 1)
     file.touch(0o600)
     file.write_text(NEW_LINE)
-    with pytest.raises(Refusal) as refused:
+    with pytest.raises(ApiError) as refused:
         await take_up(services)
     assert "keep both the old and the new line" in refused.value.detail
     for text in (f"{SECRET_LINE}\n{NEW_LINE}", NEW_LINE):

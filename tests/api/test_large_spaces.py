@@ -10,33 +10,33 @@ import pytest
 from deskraft.api.booking import suggestions
 from deskraft.api.booking.reports import utilisation_tally
 from deskraft.api.booking.seat_order import SeatOrders
-from deskraft.api.core.content import Content, JoinedContent, KeptAnswers
+from deskraft.api.core.content import Content, JoinedContent, ResponseCache
 from deskraft.api.spaces.spaces import availability, reader_limits
 from deskraft.api.spaces.spaces.availability import BLOCK_SEATS, DayPage, DayPages
 from tests.api.conftest import Node
 from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_groups import FOUNDERS, GROUPS
-from tests.api.test_kept_answers import services_of
+from tests.api.test_groups import GROUPS, INITIAL_MEMBERS
+from tests.api.test_response_cache import services_of
 from tests.api.test_who_is_in import show_to
 
 TODAY, DAY = "2026-11-22", "2026-11-24"  # it is 15:00 today in the space
 SEATS = [f"S{number}" for number in range(3 * BLOCK_SEATS)]
 
 
-async def furnish(node: Node, chance: random.Random) -> list[str]:
+async def furnish(node: Node, rng: random.Random) -> list[str]:
     """Add SEATS to `hq`, the second block of them in a zone; the tokens of two members."""
     admin = await node.admin()
     seats = [
         {
             "id": seat_id,
             "label": seat_id,
-            "attributes": chance.sample(["monitor", "quiet"], chance.randrange(3)),
+            "attributes": rng.sample(["monitor", "quiet"], rng.randrange(3)),
             "zone": "attic" if BLOCK_SEATS - 8 <= number < 2 * BLOCK_SEATS else "hall",
         }
         for number, seat_id in enumerate(SEATS)
     ]
     await good(await node.post(f"{HQ}/seat-changes", {"add": seats}, admin))
-    await good(await node.post(GROUPS, FOUNDERS, admin), 201)
+    await good(await node.post(GROUPS, INITIAL_MEMBERS, admin), 201)
     return [await node.user("alice"), await node.user("bobby")]
 
 
@@ -52,8 +52,8 @@ async def book(node: Node, token: str, seat_id: str, day: str, hour: int, slots:
 
 
 def test_joined_pieces_are_one_gzip_member() -> None:
-    chance = random.Random(1)
-    bodies = [b"", b"a", b"free," * 5_000, chance.randbytes(70_000), b"free," * 5_000]
+    rng = random.Random(1)
+    bodies = [b"", b"a", b"free," * 5_000, rng.randbytes(70_000), b"free," * 5_000]
     joined = JoinedContent([Content(body) for body in bodies])
     unpacker = zlib.decompressobj(16 + zlib.MAX_WBITS)
     assert unpacker.decompress(joined.short) == joined.body == b"".join(bodies)
@@ -78,9 +78,9 @@ async def test_a_booking_rebuilds_only_its_block(node: Node, monkeypatch: pytest
 async def test_a_day_of_cached_blocks_equals_one_built_whole(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With a hidden zone that empties a block, a running slot, and limits judged slot by slot."""
-    chance, services, admin = random.Random(2), services_of(node), await node.admin()
-    tokens, made = await furnish(node, chance), []
+    """With a hidden zone that empties a block, a running slot, and limits checked slot by slot."""
+    rng, services, admin = random.Random(2), services_of(node), await node.admin()
+    tokens, made = await furnish(node, rng), []
     policies = [
         {"daily_minutes": 360, "one_seat_at_a_time": True, "horizon_days": 2},
         {"gap_minutes": 60, "notice_minutes": 150, "longest_minutes": 300},
@@ -91,21 +91,19 @@ async def test_a_day_of_cached_blocks_equals_one_built_whole(
         if step % 15 == 0:
             zones = [{"zone": "attic", "groups": ["founders"], "hidden": step == 15}] if step else []
             await good(await node.patch(HQ, {"policy": policies[step // 15], "zone_rules": zones}, admin))
-        token, day = chance.choice([*tokens, admin]), chance.choice((TODAY, DAY))
-        if made and chance.random() < 0.3:
+        token, day = rng.choice([*tokens, admin]), rng.choice((TODAY, DAY))
+        if made and rng.random() < 0.3:
             await good(
-                await node.post(
-                    f"/api/v1/bookings/{made.pop(chance.randrange(len(made)))}/cancel", None, admin
-                )
+                await node.post(f"/api/v1/bookings/{made.pop(rng.randrange(len(made)))}/cancel", None, admin)
             )
-        elif booking_id := await book(node, token, chance.choice(SEATS), day, chance.randrange(8, 21)):
+        elif booking_id := await book(node, token, rng.choice(SEATS), day, rng.randrange(8, 21)):
             made.append(booking_id)
-        path, reader = f"/api/v1/spaces/hq/availability?date={day}", chance.choice([*tokens, None])
+        path, reader = f"/api/v1/spaces/hq/availability?date={day}", rng.choice([*tokens, None])
         cached = await good(await node.get(path, reader))
         with monkeypatch.context() as plain:
             plain.setattr(availability, "BLOCK_SEATS", 10_000)
             plain.setattr(reader_limits, "SHORTEST_RUN", 10_000)
-            plain.setattr(services, "kept_answers", KeptAnswers())
+            plain.setattr(services, "response_cache", ResponseCache())
             pages, services.features[DayPages] = services.features[DayPages], DayPages()
             assert cached == await good(await node.get(path, reader)), step
             services.features[DayPages] = pages
@@ -116,10 +114,10 @@ async def test_a_day_of_cached_blocks_equals_one_built_whole(
 async def test_suggestions_equal_those_of_ranking_every_seat(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    chance, services, admin = random.Random(3), services_of(node), await node.admin()
-    tokens = await furnish(node, chance)
+    rng, services, admin = random.Random(3), services_of(node), await node.admin()
+    tokens = await furnish(node, rng)
     alice, bobby = tokens
-    favourites = [{"space_id": "hq", "seat_id": seat_id} for seat_id in chance.sample(SEATS, 4)]
+    favourites = [{"space_id": "hq", "seat_id": seat_id} for seat_id in rng.sample(SEATS, 4)]
     assert (await node.put("/api/v1/me/favourites", {"seats": favourites}, alice)).status == 204
     assert await book(node, bobby, "S70", DAY, 8, 14)
     for hour in (8, 9):
@@ -128,14 +126,12 @@ async def test_suggestions_equal_those_of_ranking_every_seat(
     await show_to(node, bobby, "everybody")
     reasons = set()
     for step in range(40):
-        assert await book(node, admin, SEATS[step], DAY, chance.randrange(8, 18), 4)
+        assert await book(node, admin, SEATS[step], DAY, rng.randrange(8, 18), 4)
         if step % 10 == 5:
-            change = {"attributes": [], "x": chance.randrange(9), "y": 1}
-            await good(await node.patch(f"{HQ}/seats/{chance.choice(['S70', 'S71', 'S95'])}", change, admin))
-        more = chance.choice(
-            ("", "&space_id=hq", "&near=bobby", "&near=bobby&zone=hall", "&attributes=quiet")
-        )
-        path = f"/api/v1/suggestions?date={DAY}&time={chance.randrange(8, 20):02}:00&slots=2{more}"
+            change = {"attributes": [], "x": rng.randrange(9), "y": 1}
+            await good(await node.patch(f"{HQ}/seats/{rng.choice(['S70', 'S71', 'S95'])}", change, admin))
+        more = rng.choice(("", "&space_id=hq", "&near=bobby", "&near=bobby&zone=hall", "&attributes=quiet"))
+        path = f"/api/v1/suggestions?date={DAY}&time={rng.randrange(8, 20):02}:00&slots=2{more}"
         quick = await good(await node.get(path, alice))
         with monkeypatch.context() as plain:
             plain.setattr(suggestions, "candidates", every_seat)
@@ -181,7 +177,7 @@ async def test_long_personal_days_do_not_evict_the_shared_pieces(node, monkeypat
         assert await book(node, token, seat_id, DAY, 10)
     size = len(await (await node.get(path)).read())
     monkeypatch.setattr(availability, "MAX_PERSONAL_BYTES", size // 2)
-    monkeypatch.setattr(services_of(node), "kept_answers", KeptAnswers(4 * size))
+    monkeypatch.setattr(services_of(node), "response_cache", ResponseCache(4 * size))
     for token in tokens:
         await good(await node.get(path, token))
     monkeypatch.setattr(DayPage, "_block_json", lambda *_: pytest.fail("a block was rebuilt"))

@@ -12,7 +12,7 @@ from aiohttp import web
 from deskraft.api.app import SERVICES, build_app
 from deskraft.api.core import rate_limit
 from deskraft.api.core.aiohttp_server import ApiRunner
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.config.web import RateLimit, WebConfig
 from tests.api.conftest import CONFIG, SECRET, Node, expect_problem
@@ -27,7 +27,7 @@ def test_a_burst_and_then_so_many_a_second(monkeypatch: pytest.MonkeyPatch) -> N
         for count in range(100):
             try:
                 limiter.admit(RateLimit(2, 5), address, now)
-            except Refusal:
+            except ApiError:
                 return count
         return 100
 

@@ -35,7 +35,7 @@ Text = str | dict[str, str]
 _PLACE = re.compile(r"\{(\w+)\}")
 _LITERAL = re.compile(r"[\"'`]([\w.-]+)[\"'`]")
 _TEMPLATE = re.compile(r"`((?:[\w.-]|\$\{[^{}`]*\})+)`")  # a key that is put together: `book.state.${state}`
-_SAID = re.compile(r'\b(say|knows|t)\(\s*"([\w.-]+)"')
+_USED_KEY = re.compile(r'\b(translate|knows|t)\(\s*"([\w.-]+)"')
 
 
 def dictionary(language: str) -> dict[str, Text]:
@@ -94,7 +94,7 @@ def test_every_key_that_the_scripts_name_has_words() -> None:
     known = dictionary("en")
     named = 0
     for name, text in scripts():
-        for function, key in _SAID.findall(text):
+        for function, key in _USED_KEY.findall(text):
             assert (f"admin.{key}" if function == "t" else key) in known, f"{name}: {key}"
             named += 1
     assert named > 300

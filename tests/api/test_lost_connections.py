@@ -19,7 +19,7 @@ from deskraft.node.config.authority import Authority
 from deskraft.node.config.tls import TlsConfig
 from deskraft.node.transport.certificates import Certificates, trusting
 from scripts.tools.ports import free_port
-from tests.api.conftest import CONFIG, SECRET, give_birth
+from tests.api.conftest import CONFIG, SECRET, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
 from tests.node.test_member import until
 
@@ -55,7 +55,7 @@ def _garbage() -> Counter[str]:
 
 
 async def _left_by_resets(replica: FakeReplica, folder: Path, tls: bool) -> dict[str, Counter[str]]:
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     Authority.create(folder, "demo").issue("n1", [HERE], 9)
     config = replace(CONFIG, tls=TlsConfig(folder / "{id}.pem", folder / "{id}.key", mode="accept"))
     certificates, port = Certificates.load(config, "n1"), free_port()

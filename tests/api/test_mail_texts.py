@@ -23,9 +23,9 @@ async def opening_of(node: Node, space: str, seat: str) -> tuple[str, str]:
     body = {"space_id": space, "seat_id": seat, "starts_at": "2026-12-01T09:00:00Z"}
     made = await (await node.post("/api/v1/bookings", body, token)).json()
     state = node.replica.state
-    letter = about(SeatBooked(state.bookings.by_id[made["id"]], state.now_ms), state, "en")
-    assert letter is not None
-    return letter.subject, letter.opening
+    email = about(SeatBooked(state.bookings.by_id[made["id"]], state.now_ms), state, "en")
+    assert email is not None
+    return email.subject, email.opening
 
 
 async def test_words_for_all_spaces_and_for_one(node: Node) -> None:

@@ -33,7 +33,7 @@ EVERY_CALL: list[tuple[str, str, Any]] = [
 ]
 
 
-async def ask(node: Node, method: str, path: str, body: Any, token: str | None) -> ClientResponse:
+async def request(node: Node, method: str, path: str, body: Any, token: str | None) -> ClientResponse:
     if method == "DELETE":
         return await node.delete(path, token)
     return await node.post(path, body, token)
@@ -41,8 +41,8 @@ async def ask(node: Node, method: str, path: str, body: Any, token: str | None) 
 
 async def view(answer: ClientResponse, status: int = 200) -> dict[str, Any]:
     assert answer.status == status, await answer.text()
-    said: dict[str, Any] = await answer.json()
-    return said
+    body: dict[str, Any] = await answer.json()
+    return body
 
 
 async def recorded(node: Node) -> dict[str, dict[str, Any]]:
@@ -53,10 +53,10 @@ async def recorded(node: Node) -> dict[str, dict[str, Any]]:
 
 @pytest.mark.parametrize(("method", "path", "body"), EVERY_CALL)
 async def test_only_administrators_may(node: Node, method: str, path: str, body: Any) -> None:
-    await expect_problem(await ask(node, method, path, body, None), 401, "unauthenticated")
-    await expect_problem(await ask(node, method, path, body, await node.user()), 403, "forbidden")
+    await expect_problem(await request(node, method, path, body, None), 401, "unauthenticated")
+    await expect_problem(await request(node, method, path, body, await node.user()), 403, "forbidden")
     assert node.replica.changes == []
-    assert (await ask(node, method, path, body, await node.admin())).status in {200, 201}
+    assert (await request(node, method, path, body, await node.admin())).status in {200, 201}
 
 
 async def test_a_member_is_added_promoted_replaced_and_removed(node: Node) -> None:
@@ -101,7 +101,7 @@ async def test_a_repeated_replace_does_not_hit_the_new_disk(node: Node) -> None:
 
 
 @pytest.mark.parametrize(
-    ("changed", "pointer", "said"),
+    ("changed", "pointer", "text"),
     [
         ({"id": "N4"}, "/id", "'N4' is not allowed"),
         ({"id": "n4/../x"}, "/id", "is not allowed"),
@@ -116,12 +116,12 @@ async def test_a_repeated_replace_does_not_hit_the_new_disk(node: Node) -> None:
     ],
 )
 async def test_ids_and_addresses_are_judged_as_in_cluster_yml(
-    node: Node, changed: dict[str, Any], pointer: str, said: str
+    node: Node, changed: dict[str, Any], pointer: str, text: str
 ) -> None:
     answer = await node.post(MEMBERS, N4 | changed, await node.admin())
     problem = await expect_problem(answer, 422, "invalid-body")
     (error,) = problem["errors"]
-    assert (error["pointer"], said in error["detail"]) == (pointer, True), problem
+    assert (error["pointer"], text in error["detail"]) == (pointer, True), problem
     assert node.replica.changes == []
 
 
@@ -253,17 +253,17 @@ async def test_pages_of_new_members_are_let_in(node: Node, monkeypatch: pytest.M
 
 
 def test_the_document_tells_every_call_and_refusal() -> None:
-    paths = document((*members.CALLS, *upgrades.CALLS), "test")["paths"]
+    paths = document((*members.ROUTES, *upgrades.ROUTES), "test")["paths"]
     assert len(paths) == len(EVERY_CALL)
-    told = ""
+    text = ""
     for operations in paths.values():
         for operation in operations.values():
             assert operation["security"] == [{"bearer": []}]
             assert {"401", "403", "503"} <= set(operation["responses"])
             assert "Idempotency-Key" in {each["name"] for each in operation["parameters"]}
-            told += str(operation["responses"])
+            text += str(operation["responses"])
     for code in members.CHANGE_PROBLEMS:
-        assert f"urn:deskraft:problem:{code}`" in told, code
+        assert f"urn:deskraft:problem:{code}`" in text, code
 
 
 async def test_administrators_hold_the_version(node: Node) -> None:

@@ -25,7 +25,7 @@ async def person(node: Node, login: str = "alice") -> tuple[str, str]:
     return user_id, str((await node.tokens(login))["access_token"])
 
 
-async def told(node: Node, token: str) -> dict[str, Any]:
+async def read_settings(node: Node, token: str) -> dict[str, Any]:
     answer = await node.get(ME, token)
     assert answer.status == 200, await answer.text()
     view: dict[str, Any] = await answer.json()
@@ -34,7 +34,7 @@ async def told(node: Node, token: str) -> dict[str, Any]:
 
 async def test_nobody_is_told_anything_at_first(node: Node) -> None:
     _, token = await person(node)
-    assert await told(node, token) == {
+    assert await read_settings(node, token) == {
         "address": None,
         "confirmed": False,
         "language": "en",
@@ -60,13 +60,13 @@ async def test_an_address_counts_once_its_code_is_shown(node: Node) -> None:
         "available": False,
         "monthly_report": False,
     }
-    assert await answer.json() == expected == await told(node, token)
+    assert await answer.json() == expected == await read_settings(node, token)
     await expect_problem(await node.post(f"{ME}/confirm", {"code": "00000-00000"}, token), 422, "wrong-code")
     code = AddressCodes(SECRET).code(user_id, ANN)
     for given in (code, code.lower().replace("-", "")):  # the second time it is so already
         confirmed = await node.post(f"{ME}/confirm", {"code": given}, token)
         assert confirmed.status == 200, await confirmed.text()
-        assert await confirmed.json() == {**expected, "confirmed": True} == await told(node, token)
+        assert await confirmed.json() == {**expected, "confirmed": True} == await read_settings(node, token)
     kept = await node.put(ME, body(kinds=[]), token)
     assert (await kept.json())["confirmed"], "the same address stays confirmed"
     moved = await node.put(ME, body("ann@example.org"), token)
@@ -91,7 +91,7 @@ async def test_codes_are_not_mailed_without_end(node: Node) -> None:
     for number in range(MAX_ADDRESSES_PER_DAY):
         assert (await node.put(ME, body(f"victim{number}@example.com"), token)).status == 200
     await expect_problem(await node.put(ME, body("one.more@example.com"), token), 429, "too-many-addresses")
-    assert (await told(node, token))["address"] == f"victim{MAX_ADDRESSES_PER_DAY - 1}@example.com"
+    assert (await read_settings(node, token))["address"] == f"victim{MAX_ADDRESSES_PER_DAY - 1}@example.com"
     node.replica.advance(86_400)
     token = str((await node.tokens("alice"))["access_token"])
     assert (await node.put(ME, body("one.more@example.com"), token)).status == 200
@@ -129,7 +129,7 @@ async def test_export_has_them_and_erasing_removes_them(node: Node) -> None:
     user_id, token = await person(node)
     await node.put(ME, body(), token)
     export = await (await node.get("/api/v1/me/export", token)).json()
-    assert export["notifications"] == await told(node, token)
+    assert export["notifications"] == await read_settings(node, token)
     erased = await node.client.delete(
         "/api/v1/me", json={"password": "correct horse"}, headers={"Authorization": f"Bearer {token}"}
     )

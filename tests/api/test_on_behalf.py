@@ -9,7 +9,7 @@ import pytest
 from scripts.tools.model.derived import differences
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_approval import REQUESTS, ask_first
+from tests.api.test_approval import REQUESTS, require_approval
 from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
 
 SERIES, WAITLIST = "/api/v1/series", "/api/v1/waitlist"
@@ -100,7 +100,7 @@ async def test_strangers_and_staff_of_another_space_may_not(node: Node) -> None:
 
 @pytest.mark.parametrize(("action", "status"), [("approve", "confirmed"), ("decline", "declined")])
 async def test_staff_answers_a_whole_series(node: Node, action: str, status: str) -> None:
-    await ask_first(node)
+    await require_approval(node)
     alice, clerk = await node.user(), await a_clerk(node)
     made = await good(await node.post(SERIES, WEEKLY, alice), 201)
     single = await booked(node, alice, seat_id="A2")

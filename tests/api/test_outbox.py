@@ -84,11 +84,11 @@ async def test_dead_letters_are_shown_replayed_and_dropped(node: Node) -> None:
     assert (await settled(node, sink_id, cursor=places[-1], buried=buried)).ok
     path = f"{SINKS}/{sink_id}/dead-letters"
     page = await (await node.get(f"{path}?limit=1", token)).json()
-    (letter,) = page["items"]
-    assert (letter["why"], letter["event"]["type"]) == ("answered 500", "deskraft.booking.confirmed")
+    (email,) = page["items"]
+    assert (email["why"], email["event"]["type"]) == ("answered 500", "deskraft.booking.confirmed")
     rest = await (await node.get(f"{path}?cursor={page['next']}", token)).json()
     assert [each["id"] for each in rest["items"]] == [f"{places[1][0]}.{places[1][1]}"]
-    assert await (await node.post(f"{path}/replay", {"ids": [letter["id"]]}, token)).json() == {"count": 1}
+    assert await (await node.post(f"{path}/replay", {"ids": [email["id"]]}, token)).json() == {"count": 1}
     assert await (await node.post(f"{path}/drop", None, token)).json() == {"count": 1}
     view = await (await node.get(f"{SINKS}/{sink_id}", token)).json()
     assert (view["held"], view["dead_letters"], view["next_attempt_at"] is not None) == (1, 0, True)

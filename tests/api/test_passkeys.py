@@ -16,7 +16,7 @@ from deskraft.api.app import SERVICES
 from deskraft.api.core.cors import Origins
 from tests.api.conftest import CONFIG, PASSWORD, Node, expect_problem
 from tests.api.identity_provider import SSO, Visitor, identity_provider
-from tests.api.test_factors import AUTH, ME, USERS, ticket_of, told
+from tests.api.test_factors import AUTH, ME, USERS, read_response, ticket_of
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 
@@ -71,7 +71,7 @@ async def enrol(
     flags: int = PRESENT | VERIFIED,
 ) -> Authenticator:
     device = Authenticator(origin)
-    setup = await told(
+    setup = await read_response(
         await node.post(f"{ME}/factor-setup", {"kind": "passkey", "password": password}, token)
     )
     for lie, status in (
@@ -90,7 +90,7 @@ async def enrol(
 
 
 async def challenge(node: Node, **body: str) -> Any:
-    return (await told(await node.post(f"{AUTH}/factor/options", body)))["passkey"]
+    return (await read_response(await node.post(f"{AUTH}/factor/options", body)))["passkey"]
 
 
 async def log_in(node: Node, passkey: Any, **body: str) -> int:
@@ -140,7 +140,7 @@ async def test_as_a_second_factor_and_for_a_step_up(node: Node) -> None:
         422,
         200,
     ]
-    own = (await told(await node.post(f"{AUTH}/step-up/options", {}, token)))["passkey"]
+    own = (await read_response(await node.post(f"{AUTH}/step-up/options", {}, token)))["passkey"]
     for options, status in ((await challenge(node), 422), (own, 204), (own, 422)):
         assert (await node.post(f"{AUTH}/step-up", {"passkey": device.get(options)}, token)).status == status
 
@@ -175,7 +175,7 @@ async def test_the_relying_party_is_the_name_in_public_url(node: Node, url: str,
     services = node.client.app[SERVICES]
     services.config = replace(CONFIG, web=replace(CONFIG.web, public_url=url))
     services.origins = Origins(node.replica, services.config)
-    assert (await told(await node.get(f"{AUTH}/options")))["passkey_host"] == host
+    assert (await read_response(await node.get(f"{AUTH}/options")))["passkey_host"] == host
     if host is None:
         await expect_problem(await node.post(f"{AUTH}/factor/options"), 409, "no-passkeys")
         return

@@ -35,7 +35,7 @@ def segment(marker: int, data: bytes) -> bytes:
 
 
 def jpeg(*more: bytes) -> bytes:
-    """As the pieces of one stand: two scans, with a restart and a stuffed byte in the first."""
+    """As the chunks of one stand: two scans, with a restart and a stuffed byte in the first."""
     frame = segment(0xC0, b"\x08" + struct.pack(">HH", 3, 2) + b"\x01\x01\x11\x00")
     scans = (
         segment(0xDA, b"\x01\x01\x00\x00\x3f\x00") + b"ab\xff\x00\xff\xd0cd" + segment(0xDA, b"\x01") + b"ef"
@@ -51,8 +51,8 @@ def jpeg(*more: bytes) -> bytes:
     )
 
 
-def riff(*pieces: tuple[bytes, bytes]) -> bytes:
-    body = b"".join(k + struct.pack("<I", len(d)) + d + bytes(len(d) % 2) for k, d in pieces)
+def riff(*chunks: tuple[bytes, bytes]) -> bytes:
+    body = b"".join(k + struct.pack("<I", len(d)) + d + bytes(len(d) % 2) for k, d in chunks)
     return b"RIFF" + struct.pack("<I", len(body) + 4) + b"WEBP" + body
 
 

@@ -27,7 +27,7 @@ MARKS = (
 LOOKED_UP = "/api/v1/people/{login}"  # answers with the login that it was asked for
 
 
-def told(table: str) -> list[list[bool]]:
+def table_cells(table: str) -> list[list[bool]]:
     """The cells of a table, without its head and the first column."""
     rows = [[cell.strip() for cell in line.split("|")[2:-1]] for line in table.splitlines()[2:]]
     assert {cell for row in rows for cell in row} <= {"yes", "да", "–"}
@@ -89,7 +89,7 @@ async def test_others_see_what_the_tables_say_and_no_more(node: Node) -> None:
     found.append(marked(await (await node.get(f"/api/v1/kiosks/{key}")).text()))
     seen = [list(row) for row in zip(*found, strict=True)]
     english, russian = re.findall(r"^\|.*?(?=^$)", PAGE.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE)
-    assert told(english) == told(russian) == seen
+    assert table_cells(english) == table_cells(russian) == seen
 
 
 async def test_the_export_has_histories_and_feeds_without_their_secrets(node: Node) -> None:

@@ -70,7 +70,7 @@ async def test_a_token_stays_within_its_spaces(node: Node, space: str, exchanged
     waiting = (await (await node.post("/api/v1/waitlist", AT_TEN, admin)).json())["id"]
     series = (await (await node.post("/api/v1/series", daily, admin)).json())["id"]
 
-    async def ask(path: str, body: Any, *, allowed: bool) -> None:
+    async def request(path: str, body: Any, *, allowed: bool) -> None:
         answer = await (node.get(path, token) if body is None else node.post(path, body, token))
         if allowed:
             assert answer.ok, (path, await answer.text())
@@ -105,10 +105,10 @@ async def test_a_token_stays_within_its_spaces(node: Node, space: str, exchanged
         "/book": {"seat": "A1", "date": "2026-12-03", "time": "10:00"},
     }
     for path, body in in_hq.items():
-        await ask(path, body, allowed=space == "hq")
+        await request(path, body, allowed=space == "hq")
     for path, body in beyond.items():
-        await ask(path, body, allowed=False)
-    await ask(ME, None, allowed=True)
+        await request(path, body, allowed=False)
+    await request(ME, None, allowed=True)
 
 
 async def test_a_scope_that_knows_no_spaces_cannot_be_limited(node: Node) -> None:

@@ -87,7 +87,7 @@ async def test_an_instant_is_an_instant_whatever_offset_it_is_written_with(node:
 # https://github.com/seatsurfing/seatsurfing/issues/607
 # Reported elsewhere: the last moment for cancelling is reckoned in UTC and lets people cancel too late.
 # https://github.com/seatsurfing/seatsurfing/issues/1288
-# Reported elsewhere: whether a booking lies in the past is judged in UTC. https://github.com/seatsurfing/seatsurfing/issues/2557
+# Reported elsewhere: whether a booking lies in the past is checked in UTC. https://github.com/seatsurfing/seatsurfing/issues/2557
 # Reported elsewhere: the view of what is going on now is two hours late. https://github.com/seatsurfing/seatsurfing/issues/2204
 @pytest.mark.parametrize("zone", ["America/Chicago", "Europe/Berlin", "Asia/Kathmandu", "Pacific/Kiritimati"])
 async def test_past_cutoffs_and_lists_go_by_instants(node: Node, zone: str) -> None:

@@ -83,7 +83,7 @@ async def test_days_of_23_and_25_hours(node: Node, day: str, hours: int) -> None
 
 async def test_any_cells_are_counted_in_the_hour_that_the_wall_clock_shows(node: Node) -> None:
     """Against a count cell by cell with the zone's own clock, in a zone of half an hour that changes by half an hour."""
-    chance = random.Random(seed_of_run())
+    rng = random.Random(seed_of_run())
     state, zone = node.replica.state, ZoneInfo("Australia/Lord_Howe")
     days = state.occupancy.seat("howe", "L1")
     assert days is not None
@@ -92,8 +92,8 @@ async def test_any_cells_are_counted_in_the_hour_that_the_wall_clock_shows(node:
     expected: dict[tuple[date, int], int] = {}
     at = begin
     while at < begin + 12 * 288:
-        end = at + chance.randrange(1, 200)
-        if chance.random() < 0.5:
+        end = at + rng.randrange(1, 200)
+        if rng.random() < 0.5:
             assert state.occupancy.claim(days, at, end)
             for cell in range(at, end):
                 shown = datetime.fromtimestamp(cell * CELL_SECONDS, zone)
@@ -154,7 +154,7 @@ async def numbers(node: Node, query: str) -> dict[str, Any]:
     return view
 
 
-def told(view: dict[str, Any], *names: str) -> dict[str, tuple[int, ...]]:
+def summarise(view: dict[str, Any], *names: str) -> dict[str, tuple[int, ...]]:
     return {
         row["key"]: tuple(row[name] for name in names)
         for row in view["rows"]
@@ -187,13 +187,16 @@ async def test_bookings_people_and_who_did_not_come(node: Node) -> None:
     view = await numbers(node, "space_id=hq")
     total = {name: view["total"][name] for name in ("bookings", "people", "minutes", "cancelled", "no_shows")}
     assert total == {"bookings": 2, "people": 2, "minutes": 180, "cancelled": 1, "no_shows": 1}
-    assert told(view, "bookings", "people") == {"2026-12-01": (1, 1), "2026-12-02": (1, 1)}
-    assert told(await numbers(node, "by=group"), "bookings", "no_shows") == {"": (1, 0), "founders": (1, 1)}
-    assert told(await numbers(node, "by=zone&space_id=hq"), "minutes") == {"": (60,), "attic": (120,)}
-    assert told(await numbers(node, "by=seat&space_id=hq"), "bookings") == {"A1": (1,), "A3": (1,)}
-    assert told(await numbers(node, "by=space"), "bookings") == {"hq": (2,)}
+    assert summarise(view, "bookings", "people") == {"2026-12-01": (1, 1), "2026-12-02": (1, 1)}
+    assert summarise(await numbers(node, "by=group"), "bookings", "no_shows") == {
+        "": (1, 0),
+        "founders": (1, 1),
+    }
+    assert summarise(await numbers(node, "by=zone&space_id=hq"), "minutes") == {"": (60,), "attic": (120,)}
+    assert summarise(await numbers(node, "by=seat&space_id=hq"), "bookings") == {"A1": (1,), "A3": (1,)}
+    assert summarise(await numbers(node, "by=space"), "bookings") == {"hq": (2,)}
     leads = await numbers(node, "by=lead")
-    assert told(leads, "bookings") == {"three-days": (1,), "month": (1,)}
+    assert summarise(leads, "bookings") == {"three-days": (1,), "month": (1,)}
     assert leads["total"]["lead_hours"] == 24 and len(leads["rows"]) == 6
     text = await (
         await node.get(

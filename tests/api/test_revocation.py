@@ -20,7 +20,7 @@ from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
 from tests.api.identity_provider import SSO, Idp, Visitor, identity_provider
 from tests.api.test_events import listen
-from tests.api.test_factors import AUTH, ME, USERS, ticket_of, told
+from tests.api.test_factors import AUTH, ME, USERS, read_response, ticket_of
 from tests.api.test_passkeys import challenge, enrol, log_in
 from tests.api.test_password_recovery import CONFIRM, NEW, RESET, mailed, reached
 from tests.api.test_tokens import make
@@ -112,7 +112,7 @@ class Holder:
                 await self.post(CONFIRM, {"code": self.reset_code, "new_password": NEW})
                 self.password = NEW
             case Cause.NOT_ME:
-                record = (await told(await node.get(f"{ME}/security-log", self.own)))["items"][0]
+                record = (await read_response(await node.get(f"{ME}/security-log", self.own)))["items"][0]
                 await self.post(f"{ME}/security-log/{record['number']}/not-me")
             case Cause.LOG_OUT if by_administrator:
                 await self.post(f"{user}/end-sessions", {}, self.admin)
@@ -257,8 +257,8 @@ async def test_the_owner_reviews_factors_after_a_reset(alice: Holder) -> None:
     await alice.undergo(Cause.RESET, by_administrator=False)
     ticket = await ticket_of(node, NEW)
     proof = {"ticket": ticket, "passkey": alice.passkey.get(await challenge(node, ticket=ticket))}
-    token = (await told(await node.post(f"{AUTH}/factor", proof)))["access_token"]
-    items = (await told(await node.get(factors, token)))["items"]
+    token = (await read_response(await node.post(f"{AUTH}/factor", proof)))["access_token"]
+    items = (await read_response(await node.get(factors, token)))["items"]
     assert [each["needs_review"] for each in items] == [False, True]
     keep = f"{factors}/{items[1]['id']}/keep"
     await expect_problem(await node.post(keep, {}, await node.user("mallory")), 404, "factor-not-found")
@@ -267,7 +267,7 @@ async def test_the_owner_reviews_factors_after_a_reset(alice: Holder) -> None:
     assert await log_in(node, spare.get(await challenge(node))) == 403
     ticket = await ticket_of(node, NEW)
     proof = {"ticket": ticket, "passkey": alice.passkey.get(await challenge(node, ticket=ticket))}
-    token = (await told(await node.post(f"{AUTH}/factor", proof)))["access_token"]
+    token = (await read_response(await node.post(f"{AUTH}/factor", proof)))["access_token"]
     assert (await node.post(keep, {}, token)).status == 204
     assert await log_in(node, spare.get(await challenge(node))) == 200
 

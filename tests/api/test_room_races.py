@@ -1,4 +1,4 @@
-"""The races for a room and their judge, against a node in memory with and without planted defects."""
+"""The races for a room and their check, against a node in memory with and without planted defects."""
 
 from datetime import date
 
@@ -11,10 +11,10 @@ from tests.api.conftest import PASSWORD
 
 
 @pytest.mark.parametrize(
-    ("defect", "said"),
-    [(None, None), ((limits, "gap_breach"), "within its gap"), ((rules, "invite"), "wrong attendees")],
+    ("defect", "expected"),
+    [(None, None), ((limits, "check_gap"), "within its gap"), ((rules, "invite"), "wrong attendees")],
 )
-async def test_the_judge_finds_a_planted_defect(node, monkeypatch, defect, said):
+async def test_the_judge_finds_a_planted_defect(node, monkeypatch, defect, expected):
     if defect is not None:
         monkeypatch.setattr(*defect, lambda *_: None)
     servers, acknowledged = [str(node.client.make_url(""))], {}
@@ -25,5 +25,5 @@ async def test_the_judge_finds_a_planted_defect(node, monkeypatch, defect, said)
         await race(client, [date(2026, 12, 1), date(2026, 12, 2)], 0, acknowledged)
         bookings = [each async for each in client.history()]
     found = complaints(bookings, acknowledged)
-    assert [said in each for each in found] == ([True, True] if said else [])
+    assert [expected in each for each in found] == ([True, True] if expected else [])
     assert any("is lost" in each for each in complaints(bookings[1:], acknowledged))

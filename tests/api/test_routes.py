@@ -5,33 +5,33 @@ from dataclasses import replace
 
 from aiohttp.test_utils import make_mocked_request
 
-from deskraft.api.app import API_CALLS, calls_of
+from deskraft.api.app import API_ROUTES, routes_of
 from deskraft.api.core.openapi import problems_of
 from deskraft.api.core.openapi_examples import PATHS
 
-ALL_CALLS = calls_of("test", bundled=False)
+ALL_ROUTES = routes_of("test", bundled=False)
 
 
 def test_no_route_lists_an_implied_error():
-    for call in ALL_CALLS:
+    for call in ALL_ROUTES:
         implied = {code for codes in problems_of(replace(call, problems=())).values() for code in codes}
         assert not implied & set(call.problems), f"{call.method} {call.path}"
 
 
 def test_no_route_is_declared_twice():
-    routes = [(call.method, re.sub(r"\{.*?\}", "{}", call.path)) for call in ALL_CALLS]
+    routes = [(call.method, re.sub(r"\{.*?\}", "{}", call.path)) for call in ALL_ROUTES]
     assert len(routes) == len(set(routes))
 
 
 def test_no_docstring_repeats_its_route():
-    for call in API_CALLS:
+    for call in API_ROUTES:
         assert f"`{call.method} {call.path}`" not in (call.handler.__doc__ or "")
 
 
 async def test_every_route_reaches_its_handler(node):
     """A path with a parameter must not capture another route, in whichever order they are declared."""
     router = node.client.app.router
-    for call in ALL_CALLS:
+    for call in ALL_ROUTES:
         path = re.sub(r"\{(\w+).*?\}", lambda found: PATHS.get(found[1], ("", "app.js"))[1], call.path)
         match = await router.resolve(make_mocked_request(call.method, path))
         reached = match.handler.__self__._calls[call.method]

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from deskraft.api.booking.series.recurrence import occurrences, parse_rule
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from tests.api.conftest import Node, expect_problem
@@ -90,7 +90,7 @@ def test_days_intervals_and_ends() -> None:
     ],
 )
 def test_rules_that_are_refused(rule: str) -> None:
-    with pytest.raises(Refusal) as caught:
+    with pytest.raises(ApiError) as caught:
         times(rule, date(2026, 12, 1))
     assert caught.value.code == "invalid-body"
     assert caught.value.errors[0][0] == "/rrule"
@@ -147,7 +147,7 @@ async def test_all_or_what_is_free(node: Node) -> None:
 @pytest.mark.parametrize("rule", ["FREQ=DAILY;INTERVAL=7;BYDAY=TU", "FREQ=MONTHLY;INTERVAL=12;BYMONTHDAY=31"])
 def test_a_rule_that_never_comes_true_is_not_searched(rule: str) -> None:
     """From a Monday in February. The search would go on to the year 9999, and the node would do nothing else meanwhile."""
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         times(f"{rule};COUNT=2", date(2027, 2, 1))
 
 

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.app import calls_of
+from deskraft.api.app import routes_of
 from deskraft.api.server.process import EXIT_FAILED, EXIT_STOPPED, EXIT_USAGE, serve
 from deskraft.node import asyncio_driver
 from deskraft.node.config.cluster_file import Config, NodeAddress
@@ -67,11 +67,11 @@ async def test_the_page_is_made_before_the_others_count_on_the_node(
     config: Config, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """To make it takes the loop a good part of a second; a member that stands still for as long may have just been elected."""
-    calls_of.cache_clear()
+    routes_of.cache_clear()
     made: list[int] = []
 
     async def refuse(**_: object) -> Member:
-        made.append(calls_of.cache_info().currsize)
+        made.append(routes_of.cache_info().currsize)
         raise StorageError("not today")
 
     monkeypatch.setattr(Member, "open", refuse)

@@ -11,7 +11,7 @@ import pytest
 
 from deskraft.api.core.json_body import INVISIBLE
 from deskraft.api.core.local_time import cell_of_instant
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from tests.api.conftest import Node, expect_problem
 
@@ -33,7 +33,7 @@ def test_a_printable_body_has_no_invisible_character() -> None:
     ["0001-01-01T00:00+23:00", "2000-01-01T00:00+01:00", "2101-01-01T00:00Z", "9999-12-31T23:00-23:00"],
 )
 def test_an_instant_of_another_century_is_refused(text: str) -> None:
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         cell_of_instant(datetime.fromisoformat(text))
 
 

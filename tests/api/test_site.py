@@ -88,14 +88,14 @@ def test_every_module_is_in_one_file() -> None:
 def test_modules_are_joined_in_the_order_of_their_needs() -> None:
     """What is exported is returned, what is imported is taken from there; comments and indents are left out."""
     sources = {
-        "app.js": 'import say, { one as first } from "./lib/words.js";\n',
+        "app.js": 'import translate, { one as first } from "./lib/words.js";\n',
         "lib/words.js": "// Words.\nexport const one = 1;\n",
     }
-    with pytest.raises(BundleError, match=r"app\.js: import say"):
+    with pytest.raises(BundleError, match=r"app\.js: import translate"):
         Bundle(sources, "app.js")
     sources["app.js"] = (
         'import * as all from "./lib/words.js";\nimport {\n  one as first,\n  two,\n} from "./lib/words.js";\n'
-        'import en from "./en.json" with { type: "json" };\n\nfunction start() {\n  say("a.b", all, en);\n}\n\nstart();\n'
+        'import en from "./en.json" with { type: "json" };\n\nfunction start() {\n  translate("a.b", all, en);\n}\n\nstart();\n'
     )
     sources["lib/words.js"] += "\n/** The second. */\nexport function two() {}\n\nexport default { one };\n"
     sources["en.json"] = '{"a.b": "said", "a.c": "not said", "c.d": "not said"}'
@@ -105,7 +105,7 @@ def test_modules_are_joined_in_the_order_of_their_needs() -> None:
         "const lib_words = (()=>{const one=1;function two(){}",
         "const exported={one};return{one,two,default:exported};})();",
         "const app = (()=>{const all=lib_words;const{one:first,two}=lib_words;const en=en;"
-        'function start(){say("a.b",all,en);}',
+        'function start(){translate("a.b",all,en);}',
         "start();return{};})();",
         "export const shared = { lib_words, app };",
     ]
@@ -284,9 +284,9 @@ async def test_the_modules_can_be_served_one_by_one() -> None:
 
 
 async def test_other_languages_are_files_that_the_page_names(node: Node) -> None:
-    told = re.search(r'data-languages="([^"]+)"', await (await node.get("/")).text())
-    assert told is not None
-    languages = {code: (name, address) for code, name, address in json.loads(unescape(told[1]))}
+    text = re.search(r'data-languages="([^"]+)"', await (await node.get("/")).text())
+    assert text is not None
+    languages = {code: (name, address) for code, name, address in json.loads(unescape(text[1]))}
     assert set(languages) == {path.stem for path in (WEB / "locales").iterdir()} - {"en", "ru"}
     for name, address in languages.values():
         answer = await node.get(address)

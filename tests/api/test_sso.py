@@ -185,7 +185,7 @@ async def test_a_flow_begins_at_the_public_address(node: Node, idp: Idp) -> None
     services.config = replace(CONFIG, web=replace(CONFIG.web, public_url=public))
     moved = await Visitor(node).go(f"{OIDC}/corp/start")
     assert moved.startswith(public)
-    answer = await Visitor(node).ask("GET", moved.removeprefix(public))
+    answer = await Visitor(node).request("GET", moved.removeprefix(public))
     assert URL(answer.headers["Location"]).query["redirect_uri"] == f"{public}{OIDC}/corp/callback"
     cookie = answer.headers["Set-Cookie"]
     assert cookie.startswith("__Host-") and cookie.endswith("HttpOnly; SameSite=Lax; Secure")
@@ -214,7 +214,7 @@ async def test_the_secret_survives_rotation_and_restore(
         not in repr(node.replica.commands) + await (await node.get(SSO, await node.admin())).text()
     )
     file, config = tmp_path / "backup", replace(CONFIG, data_dir=tmp_path, secret_file=tmp_path / "secret")
-    file.write_bytes(b"".join(backup.pieces(*node.replica.backup(), [key.backup_key])))
+    file.write_bytes(b"".join(backup.chunks(*node.replica.backup(), [key.backup_key])))
     with pytest.raises(StorageError, match="deskraft init"):
         backup.restore_cluster(file, config, key)
     services.secret = Keyring.create(config.secret_file)
@@ -241,7 +241,7 @@ async def test_the_command_line(
 
     async def browse(url: str) -> None:
         while url:
-            url = (await visitor.ask("GET", url)).headers.get("Location", "")
+            url = (await visitor.request("GET", url)).headers.get("Location", "")
             idp.trouble = ""
 
     async def run(words: str, status: int = 0) -> str:

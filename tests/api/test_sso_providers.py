@@ -10,7 +10,7 @@ from deskraft.api.accounts.sso.claims import claims_of
 from deskraft.client._async_client import Client
 from deskraft.node.config.oidc import take_providers
 from deskraft.statemachine.accounts.registration.model import RegistrationRule
-from tests.api.conftest import PASSWORD, expect_problem, give_birth, serving
+from tests.api.conftest import PASSWORD, bootstrap_cluster, expect_problem, serving
 from tests.api.identity_provider import CLIENT_SECRET, SSO, Visitor, identity_provider
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
@@ -196,7 +196,7 @@ async def test_a_test_log_in_is_for_the_administrator_who_began_it(node, idp):
 async def test_the_client_saves_a_preset_and_tests_it(node, idp):
     async def browse(url):
         visitor = Visitor(node)
-        await visitor.ask("GET", await visitor.go(await visitor.begin(url)))
+        await visitor.request("GET", await visitor.go(await visitor.begin(url)))
 
     visits = []
     alice = await node.register("alice")
@@ -246,7 +246,7 @@ async def test_a_wrong_issuer_is_refused_and_a_silent_one_warned_of(node):
 
 @pytest.mark.parametrize("seconds", [pytest.param(0.8), pytest.param(4.0, marks=pytest.mark.nightly)])
 async def test_a_slow_provider_may_outlast_the_usual_time_of_a_request(replica, request_seconds, seconds):
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     async with serving(replica, request_seconds) as patient, identity_provider(patient) as idp:
         idp.delays = {"/token_endpoint": seconds, "/userinfo_endpoint": seconds}
         async with serving(replica, 1.5) as node:

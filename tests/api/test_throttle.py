@@ -9,7 +9,7 @@ import pytest
 from deskraft.api.auth import login_throttle
 from deskraft.api.auth.login_throttle import DeviceTokens, LoginThrottle
 from deskraft.api.core.client_address import network_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import OutcomeUnknownError, UnavailableError
@@ -97,7 +97,7 @@ async def test_a_burst_gets_no_more_attempts_than_one_after_the_other(node: Node
         nonlocal looked_at
         try:
             attempt = await here.log_in("alice", "192.0.2.7", None, SECONDS)
-        except Refusal:
+        except ApiError:
             return
         looked_at += 1
         with attempt:
@@ -139,9 +139,9 @@ async def test_what_is_counted_holds_on_another_node(node: Node) -> None:
     node.replica.failure = None
     for _ in range(3):
         await guess(here)
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         await guess(here, address="192.0.2.99")
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         await guess(other)
     await guess(other, address="198.51.100.1")  # another network; fewer than the login's own allowance
 
@@ -163,13 +163,13 @@ async def test_many_logins_from_one_address_are_delayed(node: Node, monkeypatch:
     here = LoginThrottle(node.replica, SECRET)
     for number in range(30):
         await guess(here, f"login{number}")
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         await guess(here, "another")
     await guess(here, "another", address="192.0.2.8")
     device = DeviceTokens(SECRET).issue("u1", uuid7(node.replica.now_ms())).partition(".")[0]
     with await here.log_in("alice", "192.0.2.7", device, SECONDS) as attempt:
         attempt.succeeded()
-    with pytest.raises(Refusal):
+    with pytest.raises(ApiError):
         await guess(here, "another")
 
 

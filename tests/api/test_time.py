@@ -23,7 +23,7 @@ from deskraft.api.core.local_time import (
     window_of,
     zone_of,
 )
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.statemachine.booking.bookings.placement import validate_slots
 from deskraft.statemachine.record import CELL_SECONDS
@@ -133,7 +133,7 @@ def test_local_times_that_do_not_exist_or_exist_twice() -> None:
         ("Australia/Lord_Howe", "2027-10-03", "02:00", "nonexistent-time"),
         ("Australia/Lord_Howe", "2027-04-04", "01:30", "ambiguous-time"),
     ):
-        with pytest.raises(Refusal, match=code):
+        with pytest.raises(ApiError, match=code):
             cell_of_local(space(zone), date.fromisoformat(day), datetime.strptime(at, "%H:%M").time())
     for zone, day, at, utc in (
         ("Europe/Berlin", "2027-03-28", "01:55", "2027-03-28T00:55"),

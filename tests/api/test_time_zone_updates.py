@@ -19,7 +19,7 @@ from tests.api.conftest import Node
 from tests.api.test_admin_spaces import book, good
 
 
-def forget_zones() -> None:
+def clear_zones() -> None:
     local_time._grids.clear()
     for each in vars(local_time).values():
         if hasattr(each, "cache_clear"):
@@ -34,10 +34,10 @@ def update(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], None]]:
         monkeypatch.setattr(
             local_time, "ZoneInfo", lambda name: ZoneInfo(other if name == "Europe/Moscow" else name)
         )
-        forget_zones()
+        clear_zones()
 
     yield to
-    forget_zones()
+    clear_zones()
 
 
 async def advice(node: Node) -> list[str]:

@@ -19,7 +19,7 @@ from deskraft.node.config.authority import Authority
 from deskraft.node.config.tls import TlsConfig, TlsMode
 from deskraft.node.transport.certificates import Certificate, Certificates, trusting
 from scripts.tools.ports import free_port
-from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, expect_problem, give_birth
+from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, bootstrap_cluster, expect_problem
 from tests.api.fake_replica import FakeReplica
 
 HERE = "127.0.0.1"
@@ -44,7 +44,7 @@ Serve = Callable[[TlsMode], Awaitable[Served]]
 
 @pytest.fixture
 async def serve(replica: FakeReplica, tmp_path: Path) -> AsyncIterator[Serve]:
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     authority = Authority.create(tmp_path / "certs", "demo")
     authority.issue("n1", [HERE], 9)
     async with AsyncExitStack() as stack:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 from deskraft.api.auth.access_tokens import hash_of_token, text_of
 from deskraft.api.auth.scopes import ALWAYS, NEVER, Scope, scope_of
 from deskraft.node.config.derived_secrets import hash_of
@@ -88,8 +88,8 @@ async def test_reading_is_noted_once_a_day(node: Node) -> None:
     for _ in range(3):
         assert (await node.get(ME, token)).status == 200
     assert sum(isinstance(each, NoteTokenUse) for each in node.replica.commands) == 1
-    (told,) = (await (await node.get(TOKENS, session)).json())["items"]
-    assert told["used_at"] is not None
+    (body,) = (await (await node.get(TOKENS, session)).json())["items"]
+    assert body["used_at"] is not None
 
 
 async def test_only_what_may_be_a_token_asks_the_cluster(node: Node) -> None:
@@ -106,15 +106,15 @@ async def test_the_audit_says_by_which_token(node: Node) -> None:
     made = await make(node, admin, "admin:people", "admin:reports")
     group = {"id": "founders", "name": "Founders"}
     assert (await node.post("/api/v1/admin/groups", group, made["token"])).status == 201
-    (told,) = (await (await node.get("/api/v1/admin/audit", made["token"])).json())["items"]
-    assert (told["actor_login"], told["token"]) == ("admin", made["id"])
+    (body,) = (await (await node.get("/api/v1/admin/audit", made["token"])).json())["items"]
+    assert (body["actor_login"], body["token"]) == ("admin", made["id"])
     await expect_problem(await node.get("/api/v1/admin/settings", made["token"]), 403, "not-in-scope")
     user = (await make(node, await node.user(), "admin:people"))["token"]
     await expect_problem(await node.get("/api/v1/admin/users", user), 403, "forbidden")
 
 
 async def test_a_token_for_backups_can_do_nothing_else(node: Node) -> None:
-    opened = [call.path for call in API_CALLS if scope_of(call.method, call.path) == "admin:backup"]
+    opened = [call.path for call in API_ROUTES if scope_of(call.method, call.path) == "admin:backup"]
     assert opened == ["/api/v1/cluster/backup"]
     for scope in ("admin:cluster", "admin:backup"):
         token = (await make(node, await node.admin(), scope))["token"]
@@ -149,7 +149,7 @@ def test_every_call_has_a_scope() -> None:
     """And what is for the person alone is for no program, whatever is added below it."""
     scopes = {
         f"{call.method} {call.path}": scope_of(call.method, call.path)
-        for call in API_CALLS
+        for call in API_ROUTES
         if call.access == "user"
     }
     assert set(scopes.values()) == {ALWAYS, NEVER, *Scope.__args__}  # type: ignore[attr-defined]  # a Literal has its values there

@@ -53,7 +53,7 @@ async def test_a_slow_build_of_the_page_does_not_end_a_starting_node(ends, tmp_p
         return None
 
     write_config(tmp_path, 3, SPACES, {})
-    monkeypatch.setattr(process, "calls_of", lambda *_, **__: time.sleep(3 * watchdog.LOOP_SECONDS))
+    monkeypatch.setattr(process, "routes_of", lambda *_, **__: time.sleep(3 * watchdog.LOOP_SECONDS))
     monkeypatch.setattr(process, "_opened", stopped_while_opening)
     monkeypatch.setattr(asyncio.get_running_loop(), "add_signal_handler", lambda *_: None)
     config, dog = load_config(tmp_path / "cluster.yml"), Watchdog(ends.append)

@@ -17,8 +17,8 @@ from deskraft.api.app import SERVICES, build_app
 from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.node.config.delivery import OutboxConfig
 from deskraft.node.config.keyring import Keyring
-from scripts.tools.servers.receiver import Received, answering, hang, receiving
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, expect_problem, give_birth
+from scripts.tools.servers.receiver import Received, hang, receiving, responding
+from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster, expect_problem
 from tests.api.fake_replica import FakeReplica
 
 HOOKS = "/api/v1/admin/webhooks"
@@ -29,7 +29,7 @@ ALLOWING = replace(CONFIG, outbox=OutboxConfig(webhook_allow=("127.0.0.1",)))
 @pytest.fixture
 async def allowing(replica: FakeReplica) -> AsyncIterator[Node]:
     """A node whose operator allows loopback."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     app = build_app(
         replica, SECRET, ALLOWING, "n1", password_cost=CHEAP, budget_seconds=1.4, request_seconds=2.0
     )
@@ -153,8 +153,8 @@ async def test_a_test_event_is_sent_at_once_and_once(allowing: Node) -> None:
     async with receiving() as receiver:
         made = await create(allowing, admin, receiver.url)
         path = f"{HOOKS}/{made['id']}"
-        told = await (await allowing.post(f"{path}/test", None, admin)).json()
-        assert (told["delivered"], told["status"], told["why"]) == (True, 204, None)
+        body = await (await allowing.post(f"{path}/test", None, admin)).json()
+        assert (body["delivered"], body["status"], body["why"]) == (True, 204, None)
         (sent,) = receiver.received
         assert b'"deskraft.webhook.test"' in sent.body and sent.id.startswith("test-")
         assert key_of(made["secret"], sent)
@@ -167,15 +167,15 @@ async def test_a_test_event_is_sent_at_once_and_once(allowing: Node) -> None:
         await allowing.post(f"{path}/test", None, admin)
         assert not key_of(rotated["secret"], receiver.received[2])
         for behave, status, why in (
-            (answering(302, Location="/other"), 302, "redirect"),
-            (answering(410), 410, "Gone"),
+            (responding(302, Location="/other"), 302, "redirect"),
+            (responding(410), 410, "Gone"),
             (hang, None, "no answer"),
         ):
             receiver.behave = behave
             answer = await allowing.post(f"{path}/test", None, admin)
-            told = await answer.json()
-            assert (answer.status, told["delivered"], told["status"]) == (200, False, status)
-            assert why in told["why"]
+            body = await answer.json()
+            assert (answer.status, body["delivered"], body["status"]) == (200, False, status)
+            assert why in body["why"]
         assert (await body_of(allowing, path, admin))["state"] == "active"
 
 

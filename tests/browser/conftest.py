@@ -24,7 +24,7 @@ from playwright.async_api import Browser, ConsoleMessage, Page, async_playwright
 
 from deskraft.api.app import build_app
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, give_birth
+from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
 from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme
 
@@ -103,7 +103,7 @@ def replica() -> FakeReplica:
 @pytest_asyncio.fixture(loop_scope="module")
 async def node(request: pytest.FixtureRequest, replica: FakeReplica) -> AsyncIterator[Node]:
     """A node in memory: not a cluster, but any day one likes. `NODE_CONFIG` in the module replaces its configuration."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     config = getattr(request.module, "NODE_CONFIG", CONFIG)
     app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:
@@ -113,7 +113,7 @@ async def node(request: pytest.FixtureRequest, replica: FakeReplica) -> AsyncIte
 @pytest_asyncio.fixture(loop_scope="module")
 async def unbundled(replica: FakeReplica) -> AsyncIterator[Node]:
     """Like `node`, but it serves the modules of the page one by one."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     config = replace(CONFIG, web=replace(CONFIG.web, bundled=False))
     app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:
@@ -124,7 +124,7 @@ async def unbundled(replica: FakeReplica) -> AsyncIterator[Node]:
 async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
     """`await open_page(url, language="en", device="desktop", scheme="light", timezone="Europe/Moscow")`: the page of a new visitor.
 
-    `errors_allowed`: pieces of console errors that this visitor is to see; more keywords go to Playwright's `new_context`.
+    `errors_allowed`: chunks of console errors that this visitor is to see; more keywords go to Playwright's `new_context`.
     """
     errors: list[str] = []
     async with AsyncExitStack() as stack:

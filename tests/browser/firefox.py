@@ -48,38 +48,40 @@ class Firefox:
                 session.ws_connect(f"{found[1].decode()}/session", max_msg_size=0) as socket,
             ):
                 window = cls(socket)
-                await window.ask("session.new", capabilities={})
-                await window.ask("session.subscribe", events=["log.entryAdded"])
-                tree = await window.ask("browsingContext.getTree")
+                await window.request("session.new", capabilities={})
+                await window.request("session.subscribe", events=["log.entryAdded"])
+                tree = await window.request("browsingContext.getTree")
                 window._window = tree["contexts"][0]["context"]
                 yield window
         finally:
             process.kill()
             await process.communicate()
 
-    async def ask(self, method: str, **parameters: Any) -> Any:
+    async def request(self, method: str, **parameters: Any) -> Any:
         """A command and its result."""
         number = next(self._numbers)
         await self._socket.send_json({"id": number, "method": method, "params": parameters})
         async with asyncio.timeout(WAIT_SECONDS):
             while True:
-                told = await self._socket.receive_json()
-                if told.get("method") == "log.entryAdded" and told["params"]["level"] == "error":
-                    self.errors.append(str(told["params"]["text"]))
-                if told.get("id") == number:
-                    assert told["type"] == "success", told
-                    return told["result"]
+                body = await self._socket.receive_json()
+                if body.get("method") == "log.entryAdded" and body["params"]["level"] == "error":
+                    self.errors.append(str(body["params"]["text"]))
+                if body.get("id") == number:
+                    assert body["type"] == "success", body
+                    return body["result"]
 
     async def go(self, url: str) -> None:
         """Load a page."""
-        await self.ask("browsingContext.navigate", context=self._window, url=url, wait="complete")
+        await self.request("browsingContext.navigate", context=self._window, url=url, wait="complete")
 
     async def see(self, selector: str, *, count: int = 1) -> list[Any]:
         """So many elements, as soon as they are there."""
         async with asyncio.timeout(WAIT_SECONDS):
             while True:
                 locator = {"type": "css", "value": selector}
-                found = await self.ask("browsingContext.locateNodes", context=self._window, locator=locator)
+                found = await self.request(
+                    "browsingContext.locateNodes", context=self._window, locator=locator
+                )
                 if len(found["nodes"]) == count:
                     return list(found["nodes"])
                 await asyncio.sleep(POLL_SECONDS)
@@ -87,7 +89,7 @@ class Firefox:
     async def click(self, selector: str) -> None:
         """With the mouse, on the one element that there is."""
         (node,) = await self.see(selector)
-        await self.ask(
+        await self.request(
             "script.callFunction", functionDeclaration="(node) => node.scrollIntoView({ block: 'center' })",
             arguments=[node], target={"context": self._window}, awaitPromise=False,
         )  # fmt: skip
@@ -101,8 +103,8 @@ class Firefox:
 
     async def type(self, text: str) -> None:
         """On the keyboard, where the focus is."""
-        keys = [{"type": kind, "value": letter} for letter in text for kind in ("keyDown", "keyUp")]
+        keys = [{"type": kind, "value": email} for email in text for kind in ("keyDown", "keyUp")]
         await self._act({"type": "key", "id": "keyboard", "actions": keys})
 
     async def _act(self, source: dict[str, Any]) -> None:
-        await self.ask("input.performActions", context=self._window, actions=[source])
+        await self.request("input.performActions", context=self._window, actions=[source])

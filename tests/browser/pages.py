@@ -52,17 +52,17 @@ AT_REST = """() => Promise.all(document.getAnimations()
 async def assert_accessible(page: Page) -> None:
     """axe-core, with all its rules, finds nothing in what is shown now, once it has come to rest.
 
-    It is evaluated by the debugger, which the page's content security policy does not bind: the page is judged as it is served.
+    It is evaluated by the debugger, which the page's content security policy does not bind: the page is checked as it is served.
     """
     await page.evaluate(AT_REST)
     results = (await AXE.run(page)).response
     assert results["passes"], "nothing was looked at"
-    told = [
+    result = [
         f"{each['id']} ({each['impact']}): {each['help']}\n  "
         + "\n  ".join(node["html"] + " — " + node["failureSummary"] for node in each["nodes"][:SHOWN_NODES])
         for each in results["violations"]
     ]
-    assert not told, "\n".join(told)
+    assert not result, "\n".join(result)
 
 
 async def assert_no_sideways_scroll(page: Page) -> None:

@@ -241,7 +241,7 @@ async def take_cluster(visitors: Visitors, cluster: ProcessCluster, leader: Node
 async def lively(cluster: ProcessCluster) -> AsyncIterator[None]:
     """People ask all members things meanwhile."""
 
-    async def ask() -> None:
+    async def request() -> None:
         turn = 0
         while True:
             for node in cluster:
@@ -252,7 +252,7 @@ async def lively(cluster: ProcessCluster) -> AsyncIterator[None]:
                             await answer.read()
                 await asyncio.sleep(PAUSE_SECONDS * (1 + turn % 5 / 5))
 
-    asking = asyncio.create_task(ask())
+    asking = asyncio.create_task(request())
     try:
         yield
     finally:

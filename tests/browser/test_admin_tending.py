@@ -170,7 +170,7 @@ async def test_staff_is_named(node: Node, page: Page) -> None:
     await dialog(page).get_by_label("Коворкинг").check()
     await send(page, "Save")
     await expect(page.locator("h1")).to_contain_text("staff: Berlin")
-    assert node.replica.state.accounts.standings[user_id].staff_of == ("berlin", "hq")
+    assert node.replica.state.accounts.statuses[user_id].staff_of == ("berlin", "hq")
     await show(page, "audit")
     await expect(page.locator(".admin-audit")).to_contain_text("root changed the staff role of annie")
 

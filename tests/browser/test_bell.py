@@ -77,9 +77,9 @@ async def test_colleagues_and_what_waits_for_approval(node: Node, open_page: Ope
     node.replica.advance(BURST_MS / 1000 + 1)
     await node.register("carol")
     await page.get_by_role("button", name="Notifications: 2 new").click()
-    told = page.locator("#bell-list li")
-    await expect(told.filter(has_text="bob booked a desk: Desk A1")).to_contain_text("And 1 more.")
-    await expect(told.filter(has_text="1 booking needs approval: ")).to_be_visible()
+    notice = page.locator("#bell-list li")
+    await expect(notice.filter(has_text="bob booked a desk: Desk A1")).to_contain_text("And 1 more.")
+    await expect(notice.filter(has_text="1 booking needs approval: ")).to_be_visible()
     await assert_accessible(page)
 
 
@@ -94,9 +94,9 @@ async def test_it_says_why_and_closes_as_people_expect(node: Node, open_page: Op
     await page.reload()
     bell, panel = page.locator("#bell"), page.locator("#bell-panel")
     await bell.click()
-    told = panel.get_by_role("listitem").first
-    await expect(told).to_contain_text("10:00–11:00. Reason: a burst pipe")
-    await expect(told).to_contain_text("15:00 (Moscow, UTC+3)")
+    notice = panel.get_by_role("listitem").first
+    await expect(notice).to_contain_text("10:00–11:00. Reason: a burst pipe")
+    await expect(notice).to_contain_text("15:00 (Moscow, UTC+3)")
     await assert_accessible(page)
     await page.keyboard.press("Escape")
     await expect(panel).to_be_hidden()

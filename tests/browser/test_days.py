@@ -36,7 +36,7 @@ async def draw(page: Page, space: str, day: str) -> list[str]:
 
 async def test_days_are_drawn_as_they_are(page: Page, node: Node) -> None:
     """What the page shows is what the call says, with the offset where the clocks change; no two slots of a seat have one name."""
-    for space, day, count, piece in (
+    for space, day, count, chunk in (
         ("berlin", "2027-03-28", 23, ["01:00 +01:00", "03:00 +02:00"]),
         ("berlin", "2027-10-31", 25, ["02:00 +02:00", "02:00 +01:00"]),
         ("york", "2027-11-07", 25, ["01:00 -04:00", "01:00 -05:00"]),
@@ -47,11 +47,11 @@ async def test_days_are_drawn_as_they_are(page: Page, node: Node) -> None:
     ):
         heads = await draw(page, space, day)
         assert len(heads) == count, (space, day)
-        at = heads.index(piece[0])
-        assert heads[at : at + len(piece)] == piece
+        at = heads.index(chunk[0])
+        assert heads[at : at + len(chunk)] == chunk
         answer = await node.get(f"/api/v1/spaces/{space}/availability?date={day}")
-        told = [each["starts_at"][11:16] for each in (await answer.json())["slots"]]
-        assert [head[:5] for head in heads] == told
+        body = [each["starts_at"][11:16] for each in (await answer.json())["slots"]]
+        assert [head[:5] for head in heads] == body
         names = await page.evaluate(NAMES)
         assert len(names) == len(set(names)), "a screen reader can tell them apart"
 
@@ -60,10 +60,10 @@ async def test_the_hour_that_comes_twice_is_booked_as_chosen(page: Page) -> None
     """The first of two two o'clocks: the bar before and after, the grid and the list say which."""
     await draw(page, "berlin", "2027-10-31")
     await page.get_by_role("gridcell", name="Desk D1, 02:00 +02:00, free").click()
-    said = "02:00–02:00 UTC+1 (Berlin, UTC+2)"
-    await expect(bar(page)).to_contain_text(said)
+    text = "02:00–02:00 UTC+1 (Berlin, UTC+2)"
+    await expect(bar(page)).to_contain_text(text)
     await bar(page).get_by_role("button", name="Book", exact=True).click()
-    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {said}")
+    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {text}")
     assert (await page.evaluate(ROW))[:5] == ["free", "free", "mine", "free", "free"]
     await page.locator("[data-view=mine]").click()
     await expect(page.locator("[data-booking]")).to_contain_text("02:00–02:00 UTC+1")
@@ -74,11 +74,11 @@ async def test_a_night_is_one_booking_on_two_pages(page: Page) -> None:
     """Three hours from eleven in the evening before the clocks go forward: told to their end, and drawn on both days."""
     heads = await draw(page, "berlin", "2027-03-27")
     await drag(page, "Desk D1, 23:00", "Desk D1, Sun 01:00 +01:00")
-    said = "23:00–03:00 UTC+2 (Berlin, UTC+1)"
-    await expect(bar(page)).to_contain_text(said)
+    text = "23:00–03:00 UTC+2 (Berlin, UTC+1)"
+    await expect(bar(page)).to_contain_text(text)
     await bar(page).get_by_role("button", name="Book", exact=True).click()
     # the page has reckoned as the node does
-    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {said}")
+    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {text}")
     assert (await page.evaluate(ROW))[len(heads) - 2 : len(heads) + 3] == [
         "free",
         "mine",

@@ -8,7 +8,7 @@ import pytest
 from playwright.async_api import Locator, Page, expect
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.test_approval import ask_first
+from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, place, set_clock
@@ -161,7 +161,7 @@ async def test_a_booking_is_asked_for_and_approved(
 ) -> None:
     """Whoever books is told that staff has to approve it; staff does so on whatever day it looks at, and it is live on both sides."""
     clerk = await at_the_desk(node, open_page, language=language, device=device)
-    await ask_first(node)
+    await require_approval(node)
     person = await open_page("about:blank", language=language, device=device)
     await set_clock(person, node)
     await person.goto(str(node.client.make_url("/").with_host("127.0.0.1")))

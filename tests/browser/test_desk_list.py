@@ -6,7 +6,7 @@ from tests.browser.owners import MONDAY, booked
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import dialog, send, show
 from tests.browser.test_admin_tending import page
-from tests.client.test_seat_lists import LISTS, MISTAKES
+from tests.client.test_seat_lists import INVALID_INPUTS, LISTS
 
 __all__ = ["page"]
 
@@ -17,7 +17,9 @@ async def test_the_page_reads_desk_lists_as_the_command_line_does(unbundled, ope
       const { seatNames } = await import(new URL("screens/admin/seat_list.js", document.querySelector("#app").src));
       return texts.map((text) => { try { return seatNames(text); } catch { return null; } });
     }"""
-    assert [*LISTS.values(), *[None] * len(MISTAKES)] == await page.evaluate(read, [*LISTS, *MISTAKES])
+    assert [*LISTS.values(), *[None] * len(INVALID_INPUTS)] == await page.evaluate(
+        read, [*LISTS, *INVALID_INPUTS]
+    )
 
 
 async def seats(node):

@@ -7,7 +7,7 @@ from typing import Any
 from playwright.async_api import Page, expect
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.test_approval import ask_first
+from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen, place, set_clock
@@ -68,7 +68,7 @@ async def test_series_and_waitlist_of_a_person(node: Node, open_page: OpenPage) 
 
 
 async def test_a_series_is_approved_at_once(node: Node, open_page: OpenPage) -> None:
-    await ask_first(node)
+    await require_approval(node)
     alice = await node.user()
     await called(node, alice, "/api/v1/series", place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"})
     page = await desk(node, open_page, language="en")

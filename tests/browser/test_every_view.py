@@ -74,9 +74,9 @@ async def test_axe_finds_nothing_and_nothing_is_too_wide(
     found = []
     for route in [*routes(), f"book?space=loft&date={date_of(world.at(0, 12))}"]:
         await go(page, route)
-        for judge in (assert_accessible, assert_no_sideways_scroll):
+        for check in (assert_accessible, assert_no_sideways_scroll):
             try:
-                await judge(page)
+                await check(page)
             except AssertionError as error:
                 found.append(f"#/{route}: {error}")
     assert not found, "\n".join(found)

@@ -10,7 +10,7 @@ from playwright.async_api import expect
 from deskraft import scaffold
 from deskraft.api.app import build_app
 from deskraft.api.auth.password_hashing import PasswordHasher
-from deskraft.api.server.bootstrap import give_birth
+from deskraft.api.server.bootstrap import bootstrap_cluster
 from deskraft.node.config.cluster_file import load_config
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.versions import VERSIONS
@@ -32,7 +32,7 @@ async def fresh(replica, tmp_path):
     """A node in memory that starts as a new cluster does: from the file, under version 1, and then upgraded."""
     scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
     replica.state.version = VERSIONS[0]
-    await give_birth(
+    await bootstrap_cluster(
         replica, load_config(tmp_path / "cluster.yml").bootstrap, PasswordHasher(CHEAP), PASSWORD
     )
     for version in VERSIONS[1:]:

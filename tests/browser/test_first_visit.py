@@ -60,14 +60,18 @@ class Wire:
         await devtools.send("Network.enable")
         devtools.on(
             "Network.requestWillBeSent",
-            lambda told: wire.begin(told["requestId"], told["request"]["url"]),
+            lambda expected: wire.begin(expected["requestId"], expected["request"]["url"]),
         )
-        devtools.on("Network.responseReceived", lambda told: wire.answer(told["requestId"], told["response"]))
         devtools.on(
-            "Network.loadingFinished", lambda told: wire.end(told["requestId"], told["encodedDataLength"])
+            "Network.responseReceived",
+            lambda expected: wire.respond(expected["requestId"], expected["response"]),
+        )
+        devtools.on(
+            "Network.loadingFinished",
+            lambda expected: wire.end(expected["requestId"], expected["encodedDataLength"]),
         )
         # A stream of events that another one has taken the place of.
-        devtools.on("Network.loadingFailed", lambda told: wire.ended.add(told["requestId"]))
+        devtools.on("Network.loadingFailed", lambda expected: wire.ended.add(expected["requestId"]))
         return wire
 
     def begin(self, request_id: str, url: str) -> None:
@@ -75,7 +79,7 @@ class Wire:
         if not url.startswith("data:"):  # a picture of the browser itself
             self.urls[request_id] = url
 
-    def answer(self, request_id: str, response: dict[str, Any]) -> None:
+    def respond(self, request_id: str, response: dict[str, Any]) -> None:
         """Its headers have come, or it was no request: the browser had the answer."""
         if response.get("fromDiskCache"):
             self.urls.pop(request_id, None)

@@ -64,8 +64,8 @@ async def test_a_booking_is_given_back_and_taken_back(
 
     await rows.get_by_role("button", name=names["cancel"]).click()
     await expect(rows).to_have_count(0)
-    told = page.locator(".toast", has_text={"ru": "Бронь отменена", "en": "Cancelled"}[language])
-    await expect(told).to_be_visible()
+    notice = page.locator(".toast", has_text={"ru": "Бронь отменена", "en": "Cancelled"}[language])
+    await expect(notice).to_be_visible()
     assert await page.locator(".toast").count() == 1, "it has made room for what was done next"
     await booked(node, bob, "A1", MONDAY, 11)
     await page.get_by_role("button", name=names["back"]).click()

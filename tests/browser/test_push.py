@@ -10,7 +10,7 @@ from aiohttp.test_utils import TestClient
 from playwright.async_api import expect
 
 from deskraft.api.app import build_app
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, give_birth
+from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
 from tests.browser.conftest import OpenPage
@@ -35,7 +35,7 @@ CARDBOARD = f"""
 @pytest_asyncio.fixture(loop_scope="module")
 async def public(replica: FakeReplica) -> AsyncIterator[Node]:
     """A node whose page has an address of its own."""
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     config = replace(CONFIG, web=replace(CONFIG.web, public_url="https://desks.example"))
     app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
     async with TestClient(_Server(app, replica)) as client:

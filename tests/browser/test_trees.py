@@ -26,8 +26,8 @@ pytestmark = pytest.mark.nightly  # each changed word of these screens changes t
 
 async def tree(page: Page) -> str:
     """What is shown, as a screen reader is given it; ports and ids are others each time."""
-    told = re.sub(r"127\.0\.0\.1:\d+", "NODE", await page.locator("body").aria_snapshot())
-    return re.sub(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "ID", told) + "\n"
+    notice = re.sub(r"127\.0\.0\.1:\d+", "NODE", await page.locator("body").aria_snapshot())
+    return re.sub(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "ID", notice) + "\n"
 
 
 async def compare(page: Page, name: str) -> None:

@@ -84,7 +84,7 @@ class World:
 
     async def _live(self) -> None:
         """Everybody books; the visitor also moves, cancels and waits."""
-        chance = random.Random(SEED)
+        rng = random.Random(SEED)
         mine = [await self.visitor.book(*each, space_id="loft") for each in (
             ("A3", self.at(0, 10), 2), ("B1", self.at(1, 14), 3), ("Q1", self.at(2, 11), 1), ("A1", self.at(6, 9), 4), ("A5", self.at(3, 16), 1),
         )]  # fmt: skip
@@ -93,10 +93,10 @@ class World:
         taken = {("A3", 0), ("B1", 1), ("A1", 6), ("A6", 3), ("Q3", 0), ("A4", 0)}
         for days in (0, 1, 2, 3, 5, 6, 7):
             for seat_id, *_ in DESKS:
-                if (seat_id, days) not in taken and chance.random() < 0.6:
-                    hour = chance.randint(OPENS, CLOSES - 5)
-                    await chance.choice(self.others).book(
-                        seat_id, self.at(days, hour), chance.randint(1, 4), space_id="loft"
+                if (seat_id, days) not in taken and rng.random() < 0.6:
+                    hour = rng.randint(OPENS, CLOSES - 5)
+                    await rng.choice(self.others).book(
+                        seat_id, self.at(days, hour), rng.randint(1, 4), space_id="loft"
                     )
         walk_in = {"space_id": "loft", "seat_id": "A4", "starts_at": self.at(0, 10).isoformat(), "slots": 3}
         await self.admin.call("POST", "/api/v1/bookings", {**walk_in, "guest": {"name": "Vera Orlova"}})

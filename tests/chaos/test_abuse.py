@@ -6,8 +6,8 @@ import subprocess
 import sys
 
 from scripts.tools.chaos import scaled
+from scripts.tools.chaos.checker import HEALED_SECONDS, honest, in_quiet, too_slow
 from scripts.tools.chaos.faults import Struck
-from scripts.tools.chaos.judge import HEALED_SECONDS, honest, in_quiet, too_slow
 from scripts.tools.chaos.people import Call
 
 LOOK = Call(0.0, 0.01, "look", "n1", 200, "", final=True, write=False)
@@ -24,9 +24,9 @@ def test_less_than_999_of_1000_is_told() -> None:
     assert (one_failed.asked, one_failed.enough) == (1000, True)
     two_failed = honest([SILENT._replace(began=106.0), LATER._replace(began=105.0), *served], [abuse])
     assert not two_failed["hash-flood"].enough
-    said = two_failed["hash-flood"].complaint("hash-flood")
-    assert said.startswith("hash-flood: honest people were served 99.80% of 1001 requests: ")
-    assert "'log in: 429 overloaded': 1" in said and "'look: no answer': 1" in said
+    result = two_failed["hash-flood"].complaint("hash-flood")
+    assert result.startswith("hash-flood: honest people were served 99.80% of 1001 requests: ")
+    assert "'log in: 429 overloaded': 1" in result and "'look: no answer': 1" in result
 
 
 def test_what_another_fault_did_is_not_blamed_on_the_abuse() -> None:

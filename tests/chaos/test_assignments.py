@@ -1,4 +1,4 @@
-"""The judge of the races for a fixed desk."""
+"""The checker of the races for a fixed desk."""
 
 from __future__ import annotations
 

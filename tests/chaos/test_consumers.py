@@ -1,4 +1,4 @@
-"""What is held against the feed and the webhooks: a judge that has never found anything has proven nothing."""
+"""What is held against the feed and the webhooks: a checker that has never found anything has proven nothing."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from scripts.tools.checkers.history import Book, Cancel, Listed, Operation, Read
 BOOKED = Event("7.0", "deskraft.booking.confirmed", "bookings/b1")
 OTHER = Event("8.0", "deskraft.booking.confirmed", "bookings/b2")
 CANCELLED = Event("10.1", "deskraft.booking.cancelled", "bookings/b1")
-STORY = [BOOKED, OTHER, CANCELLED]
+HISTORY = [BOOKED, OTHER, CANCELLED]
 
 
 def _operations() -> list[Operation]:
@@ -29,28 +29,28 @@ def _operations() -> list[Operation]:
         (ReadUser("u"), lines),
     ]
     return [
-        Operation(number, "p", number, number + 0.5, ask, answer)
-        for number, (ask, answer) in enumerate(asked)
+        Operation(number, "p", number, number + 0.5, request, answer)
+        for number, (request, answer) in enumerate(asked)
     ]
 
 
 def _consumers(folder: Path, delivered: list[Event]) -> Consumers:
-    """Everybody was told the story, and the receiver `told`."""
+    """Every consumer got the whole history; the argument is what the receiver got."""
     lines = [{"body": {"id": event.id, "subject": event.subject}} for event in delivered]
     (folder / "deliveries.jsonl").write_text(
         "\n".join(map(json.dumps, lines)) + '\n{"body": {"i', encoding="utf-8"
     )
     nobody = cast("Any", None)
-    made = Consumers(nobody, nobody, Receiver("127.0.0.1", 1, folder), "0.0", list(STORY), list(STORY))
-    made.kept = {"n1": list(STORY), "n2": list(STORY)}
+    made = Consumers(nobody, nobody, Receiver("127.0.0.1", 1, folder), "0.0", list(HISTORY), list(HISTORY))
+    made.kept = {"n1": list(HISTORY), "n2": list(HISTORY)}
     return made
 
 
 def test_what_is_right_is_not_complained_of(tmp_path: Path) -> None:
     """Repeats of a delivery are allowed; so is a line that a kill has cut off, and a node that keeps less."""
     made = _consumers(tmp_path, [BOOKED, OTHER, BOOKED, CANCELLED])
-    made.kept["n2"] = STORY[1:]
-    assert made.judge(_operations()) == []
+    made.kept["n2"] = HISTORY[1:]
+    assert made.check(_operations()) == []
     assert (made.delivered, made.repeats) == (4, 1)
 
 
@@ -67,9 +67,9 @@ def test_what_is_right_is_not_complained_of(tmp_path: Path) -> None:
 )  # fmt: skip
 def test_a_feed_that_is_wrong_is_found_out(change: str, words: str, tmp_path: Path) -> None:
     """An event left out, told twice, out of order, not told of, or a reader that has to begin anew."""
-    made = _consumers(tmp_path, STORY)
+    made = _consumers(tmp_path, HISTORY)
     exec(f"made.{change}", {"made": made, "Event": Event})
-    assert any(words in complaint for complaint in made.judge(_operations()))
+    assert any(words in complaint for complaint in made.check(_operations()))
 
 
 @pytest.mark.parametrize(
@@ -77,23 +77,23 @@ def test_a_feed_that_is_wrong_is_found_out(change: str, words: str, tmp_path: Pa
     [
         ([BOOKED, OTHER], "never received 10.1"),
         ([CANCELLED, OTHER, BOOKED], "came after a later one"),
-        ([*STORY, Event("12.0", "deskraft.booking.confirmed", "bookings/b9")], "never committed"),
+        ([*HISTORY, Event("12.0", "deskraft.booking.confirmed", "bookings/b9")], "never committed"),
     ],
 )
 def test_a_receiver_that_was_told_something_else_is_found_out(
     delivered: list[Event], words: str, tmp_path: Path
 ) -> None:
     """Not everything, not in order, or what did not happen."""
-    assert any(words in complaint for complaint in _consumers(tmp_path, delivered).judge(_operations()))
+    assert any(words in complaint for complaint in _consumers(tmp_path, delivered).check(_operations()))
 
 
 def test_answers_and_events_tell_the_same(tmp_path: Path) -> None:
     """A booking that was answered has its event, and an event has its booking."""
     operations = _operations()
-    assert any("b2" in each for each in _consumers(tmp_path, STORY).judge(operations[:3]))
+    assert any("b2" in each for each in _consumers(tmp_path, HISTORY).check(operations[:3]))
     more = Operation(4, "p", 4.0, 4.5, Book("u", "S3@2027-01-04", 0, 12, "b4"), "ok")
     assert any(
-        "0 events say that b4" in each for each in _consumers(tmp_path, STORY).judge([*operations, more])
+        "0 events say that b4" in each for each in _consumers(tmp_path, HISTORY).check([*operations, more])
     )
 
 

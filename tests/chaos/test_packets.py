@@ -54,10 +54,10 @@ class Talk:
         while (left := give_up_at - time.monotonic()) > 0:
             if not select.select([self._socket], [], [], left)[0]:
                 return False
-            said = self._socket.recv(1 << 12)
-            if not said:
+            result = self._socket.recv(1 << 12)
+            if not result:
                 raise ConnectionResetError
-            if said.endswith(b"%d\n" % self._count):
+            if result.endswith(b"%d\n" % self._count):
                 return True
         return False
 
@@ -141,10 +141,10 @@ def test_a_storm_over_packets(tmp_path: Path) -> None:
         "--report",
         str(tmp_path),
     ]
-    said = in_a_process_of_its_own(
+    output = in_a_process_of_its_own(
         "-m", "scripts.tools.chaos.storm", "--network", "namespaces", "--seed", str(seed_of_run()), *options
     )
-    assert said.splitlines()[-1].startswith("OK: ")
+    assert output.splitlines()[-1].startswith("OK: ")
 
 
 if __name__ == "__main__":

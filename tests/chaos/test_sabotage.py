@@ -19,10 +19,10 @@ pytestmark = [pytest.mark.nightly, pytest.mark.timeout(400)]
 
 
 class Trap(NamedTuple):
-    """The faults that bring a defect to light, and what the judge says when it has seen it."""
+    """The faults that bring a defect to light, and what the checker says when it has seen it."""
 
     faults: tuple[str, ...]
-    said: str
+    output: str
 
 
 TRAPS = {
@@ -57,6 +57,6 @@ def test_a_planted_defect_turns_the_verdict_red(
     )
     outcome = asyncio.run(run(plan, tmp_path))
     print(line(outcome))
-    said = "\n".join(outcome.verdict.violations)
+    text = "\n".join(outcome.verdict.violations)
     print("\n".join(violation[:400] for violation in outcome.verdict.violations[:40]))
-    assert re.search(trap.said, said), "the judge has not noticed"
+    assert re.search(trap.output, text), "the judge has not noticed"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from scripts.tools.chaos import judge, records
+from scripts.tools.chaos import checker, records
 from scripts.tools.chaos.faults import FAULTS
 from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.storm import Outcome, Plan, line, run
@@ -23,7 +23,7 @@ def test_a_short_storm_leaves_every_promise_kept(tmp_path: Path) -> None:
 
 
 def test_a_quiet_storm_is_judged_and_told(tmp_path: Path) -> None:
-    """Leadership is handed over once, nobody goes down: what people were told is judged, drawn, written and read back."""
+    """Leadership is handed over once, nobody goes down: what people were told is checked, drawn, written and read back."""
     plan = Plan(
         seconds=1.0,
         faults=("hand-over",),
@@ -86,5 +86,5 @@ def _storm(plan: Plan, tmp_path: Path) -> Outcome:
     records.write(path, outcome.diary.operations)
     again = records.read(path)
     assert again == outcome.diary.operations, "a history comes back from its file as it was"
-    assert judge.judge_history(again).ok
+    assert checker.check_client_history(again).ok
     return outcome

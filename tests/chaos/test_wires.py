@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from scripts.tools.chaos.wires import PIECE_BYTES, Pace
+from scripts.tools.chaos.wires import CHUNK_BYTES, Pace
 
 
 def test_late_pauses_do_not_add_up() -> None:
     """Else 50 MiB at 4 MB/s take a minute and a half on a busy machine, and the product seems to be slow."""
-    pace, now, pieces = Pace(), 100.0, (50 << 20) // PIECE_BYTES
-    for _ in range(pieces):
-        pause_seconds = pace.pause_seconds(PIECE_BYTES, 4_000_000, now)
+    pace, now, chunks = Pace(), 100.0, (50 << 20) // CHUNK_BYTES
+    for _ in range(chunks):
+        pause_seconds = pace.pause_seconds(CHUNK_BYTES, 4_000_000, now)
         now += pause_seconds + 0.02 if pause_seconds else 0.0
     assert 13.0 < now - 100.0 < 13.3
 

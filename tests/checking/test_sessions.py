@@ -8,7 +8,6 @@ import pytest
 
 from scripts.tools.checkers.history import (
     Answer,
-    Ask,
     Book,
     Cancel,
     Level,
@@ -16,6 +15,7 @@ from scripts.tools.checkers.history import (
     Operation,
     ReadSeat,
     ReadUser,
+    Request,
 )
 from scripts.tools.checkers.sessions import check_sessions
 
@@ -26,13 +26,13 @@ CANCEL = Cancel("ann", "A1", "b1")
 B1 = Listed("b1", "confirmed", "A1", 3)
 
 
-def history(*lines: tuple[str, float, Ask, Answer | None, int, Level, int]) -> list[Operation]:
+def history(*lines: tuple[str, float, Request, Answer | None, int, Level, int]) -> list[Operation]:
     """(process, invoked, ask, answer, index, level, floor) of operations that take a second, or for ever."""
     return [
         Operation(
-            number, process, at, math.inf if answer is None else at + 1, ask, answer, level, floor, index
+            number, process, at, math.inf if answer is None else at + 1, request, answer, level, floor, index
         )
-        for number, (process, at, ask, answer, index, level, floor) in enumerate(lines)
+        for number, (process, at, request, answer, index, level, floor) in enumerate(lines)
     ]
 
 

@@ -146,15 +146,15 @@ def cluster(node_id: str, apis: Sequence[str], leader: str | None = "n1", **chan
         for i, api in enumerate(apis, start=1)
     ]
     role = "leader" if node_id == leader else "follower"
-    told: dict[str, Any] = {
+    body: dict[str, Any] = {
         "cluster": "demo",
         "node_id": node_id,
         "role": role,
         "leader_id": leader,
         "term": 3,
     }
-    told |= {"commit_index": 9, "applied_index": 9, "digest": "00ff", "members": members}
-    return told | changed
+    body |= {"commit_index": 9, "applied_index": 9, "digest": "00ff", "members": members}
+    return body | changed
 
 
 def free_url() -> str:

@@ -92,8 +92,8 @@ def test_receipts_and_proof(deskraft: Shell, node: FakeNode) -> None:
     assert deskraft("cluster", "receipt", "9", "00ff").exit_code == 0
     result = deskraft("cluster", "receipt", "9", "00fe", "--json")
     assert result.exit_code == 1
-    told = json.loads(result.stdout)
-    assert told["proved"] is False and "not 00fe" in told["faults"][0]
+    body = json.loads(result.stdout)
+    assert body["proved"] is False and "not 00fe" in body["faults"][0]
     node.on("GET /api/v1/cluster/receipts/9", problem(410, "forgotten"))
     assert deskraft("cluster", "verify").exit_code == 1
 
@@ -104,8 +104,8 @@ def test_what_a_node_has_seen_is_told(deskraft: Shell, node: FakeNode) -> None:
         {"at": "2026-11-22T16:20:03+00:00", "kind": "no-leader", "member_id": None, "term": 2},
     ]
     node.on("GET /api/v1/cluster/sightings", ok({"node_id": "n2", "items": seen}))
-    told = deskraft("cluster", "sightings").stdout.splitlines()
-    assert told == [
+    output = deskraft("cluster", "sightings").stdout.splitlines()
+    assert output == [
         "as seen by n2:",
         "2026-11-22 16:20:03 UTC  n2 leads term 2",
         "2026-11-22 16:20:03 UTC  no leader",
@@ -248,8 +248,8 @@ def test_calendars(deskraft: Shell, node: FakeNode) -> None:
         {"space_id": "hq", "seat_id": None, "names": True},
     ]
     node.on(f"GET {call}", ok({"items": [feed, of_seat]}))
-    told = deskraft("calendar").stdout
-    assert "http://n1/calendar/x.ics" in told and "hq/A1" in told and "--new" in told
+    output = deskraft("calendar").stdout
+    assert "http://n1/calendar/x.ics" in output and "hq/A1" in output and "--new" in output
     for feed_id, place in (("c1", ()), ("c2", ("--space", "hq", "--seat", "A1"))):
         node.on(f"DELETE {call}/{feed_id}", lambda: web.Response(status=204))
         assert deskraft("calendar", "--off", *place).exit_code == 0

@@ -57,7 +57,7 @@ def test_more_and_newer_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 
 def test_a_node_can_be_checked_before_it_starts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its certificate is tried; nothing is made, and no port is opened."""
-    monkeypatch.setattr("deskraft.api.server.preflight.start_obstacle", lambda *_: "")  # the ports are fixed
+    monkeypatch.setattr("deskraft.api.server.preflight.check_start", lambda *_: "")  # the ports are fixed
     monkeypatch.chdir(tmp_path)
     assert Keyring.create(tmp_path / "data" / "secret")
     path = tmp_path / "cluster.yml"

@@ -145,9 +145,9 @@ def test_a_taken_seat_offers_others_and_the_command(shell: Shell, node: FakeNode
     ]
     result = shell("--json", "book", "A1", "2026-12-01", "10:00")
     assert result.exit_code == 1
-    told = json.loads(result.stdout)
-    assert told["type"] == "urn:deskraft:problem:seat-taken"
-    assert told["alternatives"][0]["seat_id"] == "A2"
+    body = json.loads(result.stdout)
+    assert body["type"] == "urn:deskraft:problem:seat-taken"
+    assert body["alternatives"][0]["seat_id"] == "A2"
 
 
 def test_the_seat_map(shell: Shell) -> None:
@@ -179,8 +179,8 @@ def test_the_seat_map_of_a_day_when_an_hour_comes_twice(shell: Shell, node: Fake
     assert lines[2].split() == ["01", "02", "02", "03"]
     assert lines[3].split() == ["A1", "·", "█", "★", "·"]
     begin, end = (datetime.fromisoformat(f"2027-10-31T{each}") for each in times[1:3])
-    told = "2027-10-31 02:00+0200–02:00+0100 (Europe/Berlin)"
-    assert told == span(begin, end, "Europe/Berlin")
+    text = "2027-10-31 02:00+0200–02:00+0100 (Europe/Berlin)"
+    assert text == span(begin, end, "Europe/Berlin")
 
 
 def test_server_and_json_are_taken_anywhere_on_the_line(shell: Shell, node: FakeNode) -> None:
@@ -208,9 +208,9 @@ def test_cluster_status_asks_every_node(shell: Shell, node: FakeNode) -> None:
     assert lines[2].startswith("n2")
     assert "✗ no answer" in lines[2]
     assert lines[3].startswith(f"{dead}: no connection")
-    told = json.loads(shell("cluster", "status", "--json").stdout)
-    assert [view["error"] is None for view in told["nodes"]] == [True, False]
-    assert told["warnings"] == []
+    body = json.loads(shell("cluster", "status", "--json").stdout)
+    assert [view["error"] is None for view in body["nodes"]] == [True, False]
+    assert body["warnings"] == []
     assert "n1" in shell("cluster", "members").stdout
 
 

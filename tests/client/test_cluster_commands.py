@@ -47,8 +47,8 @@ def test_adding_prints_the_line_that_starts_the_node(deskraft: Shell, node: Fake
     assert asked.headers["authorization"] == "Bearer access-one"
     node.on(f"POST {MEMBERS}", SO_ALREADY)
     assert deskraft("cluster", *ADD).stdout.startswith("n4 is a member already.\n")
-    told = json.loads(deskraft("cluster", *ADD, "--json").stdout)
-    assert told == {"configuration_index": 57, "changed": False}
+    body = json.loads(deskraft("cluster", *ADD, "--json").stdout)
+    assert body == {"configuration_index": 57, "changed": False}
 
 
 def test_promoting_waits_until_the_learner_has_caught_up(deskraft: Shell, node: FakeNode) -> None:
@@ -101,9 +101,9 @@ def test_on_a_terminal_it_is_asked_first(
 
 def test_replacing_names_the_disk_that_is_given_up(deskraft: Shell, node: FakeNode) -> None:
     """So a repetition whose first answer was lost cannot hit the disk that came instead."""
-    told = cluster("n1", [node.url.removeprefix("http://")])
-    told["members"][0] |= {"incarnation": "d1", "voter": True}
-    node.on("GET /api/v1/cluster", ok(told))
+    reported = cluster("n1", [node.url.removeprefix("http://")])
+    reported["members"][0] |= {"incarnation": "d1", "voter": True}
+    node.on("GET /api/v1/cluster", ok(reported))
     node.on(f"POST {MEMBERS}/n1/replace", DONE)
     result = deskraft("cluster", "replace", "n1")
     assert (result.exit_code, "with an empty folder" in result.stdout) == (0, True)
@@ -191,8 +191,8 @@ def test_every_node_that_answers_writes_a_snapshot(deskraft: Shell, node: FakeNo
         "one request, asked twice"
     )
     assert f"http://{dead}: no connection" in result.stderr
-    told = json.loads(deskraft("cluster", "snapshot", "--json").stdout)
-    assert told["snapshots"] == [{"node_id": "n1", "index": 47}]
+    body = json.loads(deskraft("cluster", "snapshot", "--json").stdout)
+    assert body["snapshots"] == [{"node_id": "n1", "index": 47}]
     node.on(call, problem(503, "unavailable"))
     assert deskraft("cluster", "snapshot").exit_code == 3
     node.on(call, problem(507, "no-room"))
@@ -225,10 +225,10 @@ def test_every_member_reads_its_configuration_again(deskraft: Shell, node: FakeN
 
 
 def test_members_show_who_votes_and_whose_disk_is_awaited(deskraft: Shell, node: FakeNode) -> None:
-    told = cluster("n1", ["h:1", "h:2"], configuration_index=57, founding="f0")
-    told["members"][0] |= {"incarnation": "0123456789", "voter": True}
-    told["members"][1] |= {"role": "learner", "voter": False, "incarnation": ""}
-    node.on("GET /api/v1/cluster", ok(told))
+    result = cluster("n1", ["h:1", "h:2"], configuration_index=57, founding="f0")
+    result["members"][0] |= {"incarnation": "0123456789", "voter": True}
+    result["members"][1] |= {"role": "learner", "voter": False, "incarnation": ""}
+    node.on("GET /api/v1/cluster", ok(result))
     lines = deskraft("cluster", "members").stdout.splitlines()
     assert lines[1].split()[-4:-1] == ["leader", "yes", "01234567"]
     assert lines[2].split()[-4:-1] == ["learner", "no", "open"]
@@ -278,7 +278,7 @@ WHERE = ("--raft", "127.0.0.1:7004", "--api", "127.0.0.1:8004")
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "text"),
     [
         (JOIN, "--join needs --raft, --api, --secret-file, --data-dir as well"),
         (("node", "--id", "n4", "--raft", "h:1"), "--raft requires --join"),
@@ -299,28 +299,28 @@ WHERE = ("--raft", "127.0.0.1:7004", "--api", "127.0.0.1:8004")
     ],
 )
 def test_wrong_usage_of_a_joining_node(
-    arguments: tuple[str, ...], said: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    arguments: tuple[str, ...], text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     result = CliRunner().invoke(main, arguments)
-    assert (result.exit_code, said in result.stderr) == (2, True), result.stderr
+    assert (result.exit_code, text in result.stderr) == (2, True), result.stderr
 
 
 def test_what_the_next_version_waits_for(deskraft: Shell, node: FakeNode) -> None:
-    told = cluster("n1", [node.url.removeprefix("http://"), "h:2", "h:3"], version=1)
+    result = cluster("n1", [node.url.removeprefix("http://"), "h:2", "h:3"], version=1)
     for member, program, versions in zip(
-        told["members"], ("0.3.0", "0.3.0", "0.2.0"), ([1, 2], [1, 2], [1, 1]), strict=True
+        result["members"], ("0.3.0", "0.3.0", "0.2.0"), ([1, 2], [1, 2], [1, 1]), strict=True
     ):
         member |= {"program": program, "versions": versions, "reachable": True}
-    node.on("GET /api/v1/cluster", ok(told))
+    node.on("GET /api/v1/cluster", ok(result))
     assert deskraft("cluster", "upgrade", "status").stdout.splitlines() == [
         "Version 1. Releases: n1, n2: 0.3.0 (runs 1 to 2); n3: 0.2.0 (runs 1)",
         "Version 2 waits for n3: upgrade or start them, or remove those that will not return",
     ]
     assert "Version 2 waits for n3" in deskraft("cluster", "status").stdout
     assert json.loads(deskraft("cluster", "upgrade", "--json").stdout)["waits_for"] == ["n3"]
-    told["upgrades_held"] = True
-    node.on("GET /api/v1/cluster", ok(told))
+    result["upgrades_held"] = True
+    node.on("GET /api/v1/cluster", ok(result))
     assert "--release" in deskraft("cluster", "upgrade").stdout
     node.on("POST /api/v1/cluster/upgrade", ok({"version": 1, "held": True}))
     assert deskraft("cluster", "upgrade", "--hold").stdout == "Version 1 is held.\n"

@@ -27,7 +27,7 @@ from tests.client.test_cli import Shell, shell
 __all__ = ["shell"]
 
 NOW = datetime(2026, 12, 1, tzinfo=UTC)
-SOUND = Diagnosis(
+VALID = Diagnosis(
     node_id="n1",
     clock_ahead_seconds=0.01,
     open_files=80,
@@ -48,9 +48,9 @@ SOUND = Diagnosis(
 
 def nodes(**second: Any) -> dict[str, Node]:
     """Two sound members; what the second one says is changed."""
-    told = msgspec.convert(cluster("n1", ["h1:8001", "h2:8002"]), Cluster)
-    changed = msgspec.structs.replace(SOUND, node_id="n2", **second)
-    return {"n1": Node("http://h1:8001", told, SOUND), "n2": Node("http://h2:8002", told, changed)}
+    result = msgspec.convert(cluster("n1", ["h1:8001", "h2:8002"]), Cluster)
+    changed = msgspec.structs.replace(VALID, node_id="n2", **second)
+    return {"n1": Node("http://h1:8001", result, VALID), "n2": Node("http://h2:8002", result, changed)}
 
 
 def test_nothing_is_found_where_nothing_is() -> None:
@@ -116,10 +116,10 @@ def test_silence_is_told_from_a_way_that_is_shut() -> None:
     silent = {**both, "n2": Node("http://h2:8002", silent_because="no connection")}
     (found,) = findings(Examined(silent), NOW)
     assert found.member == "n2" and "does not answer at http://h2:8002" in found.found
-    told = both["n1"].cluster
-    assert told is not None
-    unheard = [msgspec.structs.replace(each, reachable=each.id != "n2") for each in told.members]
-    shut = msgspec.structs.replace(both["n1"], cluster=msgspec.structs.replace(told, members=unheard))
+    result = both["n1"].cluster
+    assert result is not None
+    unheard = [msgspec.structs.replace(each, reachable=each.id != "n2") for each in result.members]
+    shut = msgspec.structs.replace(both["n1"], cluster=msgspec.structs.replace(result, members=unheard))
     (found,) = findings(Examined({**both, "n1": shut}), NOW)
     assert found.member == "n1" and "cannot reach n2, which answers this client" in found.found
     assert "127.0.0.1:7002" in found.fix
@@ -127,14 +127,14 @@ def test_silence_is_told_from_a_way_that_is_shut() -> None:
 
 def test_a_mix_of_programs_is_told() -> None:
     both = nodes()
-    told = both["n1"].cluster
-    assert told is not None
-    mixed = [msgspec.structs.replace(each, program=f"0.{each.id[1]}.0") for each in told.members]
-    one = msgspec.structs.replace(both["n1"], cluster=msgspec.structs.replace(told, members=mixed))
+    result = both["n1"].cluster
+    assert result is not None
+    mixed = [msgspec.structs.replace(each, program=f"0.{each.id[1]}.0") for each in result.members]
+    one = msgspec.structs.replace(both["n1"], cluster=msgspec.structs.replace(result, members=mixed))
     (found,) = findings(Examined({**both, "n1": one}), NOW)
     assert found.found == "members run different releases: n1 0.1.0, n2 0.2.0"
     views = [
-        NodeView(each.api, msgspec.structs.replace(told, node_id=each.id, members=mixed), "")
+        NodeView(each.api, msgspec.structs.replace(result, node_id=each.id, members=mixed), "")
         for each in mixed
     ]
     assert "members run different releases (0.1.0, 0.2.0): finish the upgrade" in warnings(views)
@@ -142,15 +142,15 @@ def test_a_mix_of_programs_is_told() -> None:
 
 def test_a_member_that_lags_is_named() -> None:
     both = nodes()
-    told = both["n1"].cluster
-    assert told is not None
+    result = both["n1"].cluster
+    assert result is not None
     members = [
-        msgspec.structs.replace(each, match_index=5_000 if each.id == "n1" else 7) for each in told.members
+        msgspec.structs.replace(each, match_index=5_000 if each.id == "n1" else 7) for each in result.members
     ]
-    told = msgspec.structs.replace(
-        told, role="leader", commit_index=5_000, applied_index=5_000, members=members
+    result = msgspec.structs.replace(
+        result, role="leader", commit_index=5_000, applied_index=5_000, members=members
     )
-    (found,) = findings(Examined({"n1": msgspec.structs.replace(both["n1"], cluster=told)}), NOW)
+    (found,) = findings(Examined({"n1": msgspec.structs.replace(both["n1"], cluster=result)}), NOW)
     assert (found.member, found.found) == ("n2", "it is 4993 entries behind")
 
 
@@ -160,7 +160,7 @@ async def test_a_proxy_that_keeps_answers_back_is_noticed(monkeypatch: pytest.Mo
     body = b""
     connections: list[asyncio.Task[None] | None] = []
 
-    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         connections.append(asyncio.current_task())
         with suppress(asyncio.IncompleteReadError, ConnectionError):  # whoever waits for too long has gone
             await reader.readuntil(b"\r\n\r\n")
@@ -170,7 +170,7 @@ async def test_a_proxy_that_keeps_answers_back_is_noticed(monkeypatch: pytest.Mo
         with suppress(ConnectionError):
             await writer.wait_closed()
 
-    server = await asyncio.start_server(answer, "127.0.0.1", 0)
+    server = await asyncio.start_server(respond, "127.0.0.1", 0)
     url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
     async with server:
         async with Client(url) as client:
@@ -183,10 +183,10 @@ async def test_a_proxy_that_keeps_answers_back_is_noticed(monkeypatch: pytest.Mo
 
 
 def test_the_command_says_what_to_do(shell: Shell, node: FakeNode) -> None:
-    node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(SOUND)))
-    sound = shell("cluster", "doctor")
-    assert sound.exit_code == 0 and sound.stdout.startswith("No problems found on n1."), sound.output
-    late = msgspec.structs.replace(SOUND, clock_ahead_seconds=-7.0)
+    node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(VALID)))
+    intact = shell("cluster", "doctor")
+    assert intact.exit_code == 0 and intact.stdout.startswith("No problems found on n1."), intact.output
+    late = msgspec.structs.replace(VALID, clock_ahead_seconds=-7.0)
     node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(late)))
     result = shell("cluster", "doctor")
     assert result.exit_code == 1
@@ -195,14 +195,14 @@ def test_the_command_says_what_to_do(shell: Shell, node: FakeNode) -> None:
         "  Turn on NTP: timedatectl set-ntp true",
         "Faults: 1. Warnings: 0. Nodes: n1.",
     ]
-    told = json.loads(shell("cluster", "doctor", "--json").stdout)
-    assert msgspec.convert(told["findings"], list[Finding])[0].about == "clock"
+    body = json.loads(shell("cluster", "doctor", "--json").stdout)
+    assert msgspec.convert(body["findings"], list[Finding])[0].about == "clock"
     node.on("GET /api/v1/cluster/diagnosis", problem(401, "unauthenticated"))
     assert shell("cluster", "doctor").exit_code == 1
 
 
 def test_the_archive_has_no_secrets(shell: Shell, node: FakeNode, tmp_path: Path) -> None:
-    node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(SOUND)))
+    node.on("GET /api/v1/cluster/diagnosis", ok(msgspec.to_builtins(VALID)))
     node.on("GET /api/v1/cluster/sightings", ok({"node_id": "n1", "items": []}))
     config, log, packed = tmp_path / "cluster.yml", tmp_path / "n1.log", tmp_path / "help.tar.gz"
     config.write_text("secret_file: data/secret\nnats: {servers: ['nats://bob:hunter2@h:4222']}\n")

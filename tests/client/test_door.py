@@ -33,8 +33,8 @@ def test_which_seats_are_free_now(deskraft: Shell, node: FakeNode) -> None:
         taken | {"next": then},
         taken | {"id": "A2", "label": "A2", "state": "free", "until": None, "next": None},
     ]
-    told = {"space_id": "hq", "name": "HQ", "timezone": "Europe/Moscow", "seats": seats}
-    node.on("GET /api/v1/spaces/hq/now", ok(told))
+    result = {"space_id": "hq", "name": "HQ", "timezone": "Europe/Moscow", "seats": seats}
+    node.on("GET /api/v1/spaces/hq/now", ok(result))
     lines = [line.split() for line in deskraft("space", "now", "hq").stdout.splitlines()[1:]]
     assert lines == [
         ["A1", "taken", "2026-12-01", "12:00", "2026-12-01", "14:00–15:00"],
@@ -67,8 +67,8 @@ def test_kiosks(deskraft: Shell, node: FakeNode) -> None:
         f"GET {KIOSKS}",
         ok({"items": [KIOSK, KIOSK | {"id": "k2", "seat_id": "A1", "key": None, "link": None}]}),
     )
-    told = deskraft("space", "kiosk", "list", "hq").stdout
-    assert "key=secret" in told and "with initials" in told and "add another screen" in told
+    output = deskraft("space", "kiosk", "list", "hq").stdout
+    assert "key=secret" in output and "with initials" in output and "add another screen" in output
     node.on(f"DELETE {KIOSKS}/k1", lambda: web.Response(status=204))
     assert deskraft("space", "kiosk", "remove", "hq", "k1").exit_code == 0
     node.on(f"GET {KIOSKS}", problem(403, "forbidden"))

@@ -68,19 +68,19 @@ def test_messages_however_they_are_cut(end: str, cuts: list[int]) -> None:
 
 
 def test_a_message_without_end_is_no_message() -> None:
-    for piece in (b"data: " + b"x" * 1000, b"data: x\n" * 200):
+    for chunk in (b"data: " + b"x" * 1000, b"data: x\n" * 200):
         reader = MessageReader()
-        pieces = itertools.repeat(piece, MAX_MESSAGE_CHARACTERS)
+        chunks = itertools.repeat(chunk, MAX_MESSAGE_CHARACTERS)
         with pytest.raises(TooLong):
-            collections.deque(map(reader.feed, pieces), maxlen=0)
+            collections.deque(map(reader.feed, chunks), maxlen=0)
 
 
 async def some(client: _async_client.Client, count: int, **asked: Any) -> list[FeedEvent | Reset]:
     found: list[FeedEvent | Reset] = []
     stream = client.events(**asked)
     async with asyncio.timeout(10):
-        async for told in stream:
-            found.append(told)
+        async for result in stream:
+            found.append(result)
             if len(found) == count:
                 break
     await stream.aclose()  # type: ignore[attr-defined]  # it is a generator
@@ -100,7 +100,7 @@ async def test_it_goes_on_where_it_was_at_another_node() -> None:
         async with _async_client.Client([first.url, second.url]) as client:
             client._servers._preferred = first.url
             found = await some(client, 5, after="0", spaces=("hq", "loft"), types=("deskraft.seat",))
-    assert [told.id for told in found] == ["1.0", "1.1", "3.0", "9.0", "9.1"]
+    assert [result.id for result in found] == ["1.0", "1.1", "3.0", "9.0", "9.1"]
     assert found[3] == Reset("9.0", "too-old")
     asked = [seen.query for node in (first, second) for seen in node.asked(CALL)]
     assert asked[0] == {"space": "hq,loft", "type": "deskraft.seat", "last_event_id": "0"}
@@ -116,7 +116,7 @@ async def test_a_token_that_has_ended_is_renewed_and_no_session_is_told() -> Non
         node.on(CALL, problem(401, "unauthenticated"), stream(text("1.0")), problem(401, "unauthenticated"))
         async with _async_client.Client([node.url]) as client:
             await client.login("ada", "x")
-            assert [told.id for told in await some(client, 1)] == ["1.0"]
+            assert [result.id for result in await some(client, 1)] == ["1.0"]
             authorized = [seen.headers["authorization"] for seen in node.asked(CALL)]
             assert authorized == ["Bearer access-t1", "Bearer access-t2"]
             with pytest.raises(Unauthenticated):
@@ -148,7 +148,7 @@ def test_the_blocking_client(node: FakeNode) -> None:
         found.close()  # type: ignore[attr-defined]  # it is a generator
         node.on(CALL, ok({"items": [event("1.0")], "next": None, "position": "1.0", "reset": False}))
         page = client.events_page("0", limit=3)
-        assert [told.id for told in page.items] == ["1.0"]
+        assert [result.id for result in page.items] == ["1.0"]
 
 
 def test_the_command(node: FakeNode, tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:

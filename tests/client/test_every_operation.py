@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 import click
 import pytest
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 from deskraft.api.core.openapi import document
 from deskraft.client import _async_client, _sync_client
 from deskraft.client.accounts import BlockingPeople, OwnLimits, People
@@ -327,7 +327,7 @@ NO_METHOD = {
 @functools.cache
 def operations() -> dict[str, re.Pattern[str]]:
     """Every operation of the document, with what its requests look like."""
-    paths = document(API_CALLS, "test")["paths"]
+    paths = document(API_ROUTES, "test")["paths"]
     return {
         f"{method.upper()} {path}": re.compile(f"{method.upper()} " + re.sub(r"\\{\w+\\}", r"[^/]+", re.escape(path)))
         for path, methods in paths.items()

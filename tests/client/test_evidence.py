@@ -15,7 +15,7 @@ class Members:
 
     def __init__(self, *histories: list[str] | None) -> None:
         self.histories = {f"http://n{number}:1": each for number, each in enumerate(histories, 1)}
-        self.foundings = dict.fromkeys(self.histories, "f")
+        self.cluster_ids = dict.fromkeys(self.histories, "f")
         self.asked = 0
 
     @property
@@ -41,7 +41,7 @@ class Members:
             last,
             history[last],
             members,
-            founding=self.foundings[server],
+            founding=self.cluster_ids[server],
         )
 
     async def cluster(self) -> Cluster:
@@ -89,6 +89,6 @@ async def test_who_does_not_answer_or_is_another_is_no_proof() -> None:
     compared = await compare(client(Members(HISTORY, None)))
     assert not compared.proved and "n2 does not answer" in compared.faults[0]
     members = Members(HISTORY, HISTORY)
-    members.foundings["http://n2:1"] = "g"
+    members.cluster_ids["http://n2:1"] = "g"
     compared = await compare(client(members))
     assert "belongs to another cluster or has another cluster id" in compared.faults[0]

@@ -61,9 +61,9 @@ def test_a_booking_for_somebody(deskraft: Shell, node: FakeNode) -> None:
     assert "user_id" not in second and "note" not in second
     assert deskraft("book", *place, "--guest", "Vera", "--for", "annie").exit_code == 2
     node.on("POST /book", problem(409, "seat-taken", alternatives=[ALTERNATIVE]))
-    told = deskraft("book", *place, "--guest", "Vera Orlova").stderr
-    assert "--space hq --guest 'Vera Orlova'" in told
-    assert "waitlist" not in told, "nobody waits for others"
+    output = deskraft("book", *place, "--guest", "Vera Orlova").stderr
+    assert "--space hq --guest 'Vera Orlova'" in output
+    assert "waitlist" not in output, "nobody waits for others"
     node.on("GET /api/v1/people/annie", problem(404, "user-not-found"))
     assert deskraft("book", *place, "--for", "annie").exit_code == 1
 
@@ -89,8 +89,8 @@ def test_what_waits_for_approval(deskraft: Shell, node: FakeNode) -> None:
     waits |= {"created_at": "2026-11-30T10:00:00+03:00", "lapses_at": "2026-12-01T09:30:00+03:00"}
     path = "GET /api/v1/spaces/hq/requests"
     node.on(path, ok({"space_id": "hq", "timezone": "Europe/Moscow", "items": [waits]}))
-    told = deskraft("space", "requests", "hq").stdout
-    assert "annie" in told and "2026-12-01 09:30" in told
+    output = deskraft("space", "requests", "hq").stdout
+    assert "annie" in output and "2026-12-01 09:30" in output
     node.on(path, ok({"space_id": "hq", "timezone": "Europe/Moscow", "items": []}))
     assert deskraft("space", "requests", "hq").stdout == "Nothing waits for approval in hq.\n"
     node.on("POST /api/v1/bookings/b1/approve", ok(BOOKING))

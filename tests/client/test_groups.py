@@ -12,7 +12,7 @@ from tests.client.test_users import ANN, USERS, deskraft
 __all__ = ["deskraft", "shell"]
 
 ALL = "/api/v1/admin/groups"
-FOUNDERS = {"id": "founders", "name": "Founders", "count": 1}
+INITIAL_MEMBERS = {"id": "founders", "name": "Founders", "count": 1}
 ATTIC = {
     "zone": "attic",
     "groups": [{"id": "founders", "name": "Founders"}],
@@ -22,7 +22,7 @@ ATTIC = {
 
 
 def test_groups_are_made_looked_at_and_removed(deskraft: Shell, node: FakeNode) -> None:
-    node.on(f"GET {ALL}", ok({"items": [FOUNDERS]}))
+    node.on(f"GET {ALL}", ok({"items": [INITIAL_MEMBERS]}))
     assert good(deskraft("group", "list")).splitlines()[1].split() == ["founders", "Founders", "1"]
     members = {
         "id": "founders",
@@ -32,7 +32,7 @@ def test_groups_are_made_looked_at_and_removed(deskraft: Shell, node: FakeNode) 
     node.on(f"GET {ALL}/founders", ok(members))
     assert "annie" in good(deskraft("group", "show", "founders"))
     assert json.loads(good(deskraft("group", "show", "founders", "--json"))) == members
-    node.on(f"POST {ALL}", ok(FOUNDERS, 201))
+    node.on(f"POST {ALL}", ok(INITIAL_MEMBERS, 201))
     assert good(deskraft("group", "create", "founders", "Founders")) == "Created the group Founders.\n"
     node.on(f"PATCH {ALL}/founders", ok({}))
     good(deskraft("group", "rename", "founders", "Founders of 2019"))
@@ -93,8 +93,8 @@ def test_a_group_and_a_person_have_limits_of_their_own(deskraft: Shell, node: Fa
     barred = {"starts_at": "2026-12-01T00:00:00Z", "ends_at": "2026-12-15T00:00:00Z"}
     limits = {"policies": [{"space_id": "loft", "policy": {"gap_minutes": 60}}], "barred": barred}
     node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
-    told = [{"space_id": "loft", "policy": SPACE["policy"] | {"horizon_days": None, "gap_minutes": 60}}]
-    node.on(f"GET {USERS}/u-1", ok(ANN | {"limits": {"policies": told, "barred": barred}}))
+    result = [{"space_id": "loft", "policy": SPACE["policy"] | {"horizon_days": None, "gap_minutes": 60}}]
+    node.on(f"GET {USERS}/u-1", ok(ANN | {"limits": {"policies": result, "barred": barred}}))
     node.on(f"POST {USERS}/u-1/limits", ok({}))
     assert "gap minutes 60 in loft, no seat until 2026-12-15" in good(deskraft("user", "show", "annie"))
     good(deskraft("user", "limit", "annie", "hq", "--weekly-minutes", "2400"))

@@ -41,5 +41,5 @@ def test_balances_the_ledger_and_a_cost(deskraft: Shell, node: FakeNode) -> None
     node.on("GET /api/v1/spaces", ok({"items": [SPACE], "next": None}))
     node.on("GET /api/v1/spaces/hq", ok(SPACE))
     node.on("GET /api/v1/spaces/hq/cost", ok({"unit": "day", "amount": 1, "balance": 3, "affordable": True}))
-    said = good(deskraft("passes", "cost", "hq", "A1", "2026-12-01", "10:00"))
-    assert said == "It costs 1 desk day. You have 3.\n"
+    output = good(deskraft("passes", "cost", "hq", "A1", "2026-12-01", "10:00"))
+    assert output == "It costs 1 desk day. You have 3.\n"

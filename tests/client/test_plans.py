@@ -46,8 +46,8 @@ def test_a_basket(shell: Shell, node: FakeNode) -> None:
         "next_start": "2026-12-06T21:00:00Z",
     }
     node.on("POST /api/v1/bookings/basket", problem(409, "too-much-that-week", items=[over]))
-    said = shell("basket", "A1 2026-12-01 10:00").stderr
-    assert "(limit 90, left 0, allowed for starts from 2026-12-06 21:00 UTC)" in " ".join(said.split())
+    output = shell("basket", "A1 2026-12-01 10:00").stderr
+    assert "(limit 90, left 0, allowed for starts from 2026-12-06 21:00 UTC)" in " ".join(output.split())
     assert shell("basket", "A1 tomorrow").exit_code == 2
     assert shell("basket", "Z9 2026-12-01 10:00").exit_code == 2
 

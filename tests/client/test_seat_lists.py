@@ -23,7 +23,7 @@ LISTS = {
     "Open-space; 2nd floor, Room 2 - quiet": ["Open-space; 2nd floor", "Room 2 - quiet"],
     "工位1-2，会议室": ["工位1", "工位2", "会议室"],
 }
-MISTAKES = ["A20-A1", "A1-B5", "1A-3B", "Desk 1-1001", "Desk 1-99999999999999999999999", "x" * 300]
+INVALID_INPUTS = ["A20-A1", "A1-B5", "1A-3B", "Desk 1-1001", "Desk 1-99999999999999999999999", "x" * 300]
 
 
 @pytest.mark.parametrize(("text", "expected"), LISTS.items())
@@ -31,7 +31,7 @@ def test_a_list_is_read(text, expected):
     assert expected == seat_names(text)
 
 
-@pytest.mark.parametrize("text", MISTAKES)
+@pytest.mark.parametrize("text", INVALID_INPUTS)
 def test_a_mistake_is_refused(text):
     with pytest.raises(ValueError, match=r"range|more than"):
         seat_names(text)

@@ -78,7 +78,7 @@ def test_members_are_learned_and_forgotten() -> None:
     assert servers.urls == (A, B, C, fourth)
     servers.learn(A, {"n5": "10.0.0.5:8001", "n6": "not an address", "n7": "user:pw@evil:1"})
     assert servers.urls == (A, B, C, fifth)
-    servers.learn(A, {}, forget=False)
+    servers.learn(A, {}, discard=False)
     assert servers.urls == (A, B, C, fifth)
 
 
@@ -170,11 +170,11 @@ def test_a_loopback_member_is_believed_to_loopback_only() -> None:
 def test_a_member_is_asked_where_it_says_and_never_by_less_than_https() -> None:
     """By its own URL, or by the address where it listens."""
     plain, secure = (NodeSelection([url], Random(1)) for url in ("http://a.example:1", "https://a.example"))
-    for told, by_http, by_https in (
+    for result, by_http, by_https in (
         ("https://b.example", "https://b.example", "https://b.example"),
         ("http://b.example", "http://b.example", "https://b.example"),
         ("b.example:2", "http://b.example:2", "https://b.example:2"),
     ):
-        assert (plain.member_url(told), secure.member_url(told)) == (by_http, by_https)
+        assert (plain.member_url(result), secure.member_url(result)) == (by_http, by_https)
     secure.learn("https://a.example", {"n1": "https://b.example", "n2": "http://c.example"})
     assert secure.urls == ("https://a.example", "https://b.example", "https://c.example")

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from deskraft.console import main
-from tests.api.conftest import PASSWORD, give_birth, serving
+from tests.api.conftest import PASSWORD, bootstrap_cluster, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.identity_provider import CLIENT_SECRET, identity_provider
 from tests.api.test_mail_check import with_mail_server
@@ -17,7 +17,7 @@ from tests.api.test_mail_check import with_mail_server
 @pytest.fixture
 async def api_node():
     replica = FakeReplica()
-    await give_birth(replica)
+    await bootstrap_cluster(replica)
     async with serving(replica, 30.0) as node:
         alice = await node.register("alice")
         assert (await node.post(f"/api/v1/admin/users/{alice}/promote", {}, await node.admin())).ok

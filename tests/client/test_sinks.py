@@ -61,21 +61,21 @@ def deskraft(shell: Shell) -> Shell:
 
 def test_sinks_are_listed_and_shown(deskraft: Shell, node: FakeNode, monkeypatch: pytest.MonkeyPatch) -> None:
     node.on(f"GET {SINKS}", ok({"items": [SINK, HEALTHY]}), ok({"items": [SINK]}), ok({"items": []}))
-    head, mail, hook, standing = deskraft("sink", "list").stdout.splitlines()
+    head, mail, hook, account_status = deskraft("sink", "list").stdout.splitlines()
     assert head.split() == ["Sink", "Kind", "State", "Behind", "Held", "Dead"]
     assert mail.split() == ["mail", "mail", "active", "3", "1", "2"]
-    assert standing == "mail: failing since 2026-11-22 12:00 UTC; no connection"
+    assert account_status == "mail: failing since 2026-11-22 12:00 UTC; no connection"
     assert hook.split() == [HOOK_ID, "webhook", "active", "3", "0", "0"]
     assert json.loads(deskraft("sink", "list", "--json").stdout)["items"][0]["why"] == "no connection"
     assert deskraft("sink", "list").stdout.startswith("No sinks.")
     node.on(f"GET {MAIL}", ok(SINK))
-    said = deskraft("sink", "show", "mail").stdout
-    assert "held back 1, next attempt 2026-11-22 12:00 UTC" in said
-    assert "dead letters 2: deskraft sink letters mail" in said
+    output = deskraft("sink", "show", "mail").stdout
+    assert "held back 1, next attempt 2026-11-22 12:00 UTC" in output
+    assert "dead letters 2: deskraft sink letters mail" in output
     node.on(f"GET {SINKS}/{HOOK_ID}", ok(HEALTHY))
-    said = deskraft("sink", "show", HOOK_ID).stdout
-    assert "to https://example.org/hook" in said
-    assert "dead letters" not in said
+    output = deskraft("sink", "show", HOOK_ID).stdout
+    assert "to https://example.org/hook" in output
+    assert "dead letters" not in output
     monkeypatch.setenv("COLUMNS", "60")  # an id is never cut, however narrow the terminal
     node.on(f"GET {SINKS}", ok({"items": [HEALTHY]}))
     assert HOOK_ID in deskraft("sink", "list").stdout
@@ -108,20 +108,20 @@ def test_dead_letters_are_shown(deskraft: Shell, node: FakeNode) -> None:
 
 
 @pytest.mark.parametrize(
-    ("act", "sure", "told"), [("replay", (), "Retried"), ("drop", ("--yes",), "Deleted")]
+    ("act", "sure", "text"), [("replay", (), "Retried"), ("drop", ("--yes",), "Deleted")]
 )
 def test_dead_letters_are_chosen_by_name_or_all(
-    deskraft: Shell, node: FakeNode, act: str, sure: tuple[str, ...], told: str
+    deskraft: Shell, node: FakeNode, act: str, sure: tuple[str, ...], text: str
 ) -> None:
     path = f"POST {MAIL}/dead-letters/{act}"
     node.on(path, ok({"count": 1}), ok({"count": 2}), ok({"count": 1}), ok({"count": 0}))
     command = ("sink", act, "mail", *sure)
-    assert deskraft(*command, "11.0", "11.0").stdout == f"{told}: 1.\n"
+    assert deskraft(*command, "11.0", "11.0").stdout == f"{text}: 1.\n"
     assert node.asked(path)[-1].body == {"ids": ["11.0"]}
-    assert deskraft(*command, "--all").stdout == f"{told}: 2.\n"
+    assert deskraft(*command, "--all").stdout == f"{text}: 2.\n"
     assert node.asked(path)[-1].body == {}
     result = deskraft(*command, "11.0", "12.1")
-    assert (result.exit_code, result.stdout) == (0, f"{told}: 1 of 2.\n")
+    assert (result.exit_code, result.stdout) == (0, f"{text}: 1 of 2.\n")
     assert "deskraft sink letters mail" in result.stderr
     assert deskraft(*command, "11.0").exit_code == 1
     asked = len(node.asked(path))

@@ -230,13 +230,13 @@ def test_fields_of_seats_are_described(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HQ}", ok(managed))
     node.on(f"PATCH {HQ}", ok(change()))
     sent = [each | {"unit": each["unit"] or ""} for each in FIELDS]
-    standing = {"id": "standing", "name": "Standing desk", "kind": "flag", "unit": "", "options": []}
+    standing_field = {"id": "standing", "name": "Standing desk", "kind": "flag", "unit": "", "options": []}
     good(deskraft("space", "field", "hq", "standing", "--name", "Standing desk"))
     good(deskraft("space", "field", "hq", "screen", "--name", "Display", "--number"))
     good(deskraft("space", "field", "hq", "screen", "--remove"))
     asked = node.asked(f"PATCH {HQ}")
     assert [each.body["seat_fields"] for each in asked] == [
-        [*sent, standing],
+        [*sent, standing_field],
         [sent[0] | {"name": "Display", "unit": ""}, sent[1]],
         sent[1:],
     ]

@@ -29,8 +29,8 @@ def test_a_file_is_sent_as_it_is_with_the_corrections(
     file = tmp_path / "a.csv"
     file.write_text("Кто;Стол\nВера;A1\n", encoding="cp1251")
     flags = ("--column", "Кто=guest", "--column", "#3=", "--date-order", "MDY", "--encoding", "cp1251")
-    told = good(deskraft("import", "bookings", str(file), "--space", "hq", *flags))
-    assert "2 added" in told and "as guests" in told
+    output = good(deskraft("import", "bookings", str(file), "--space", "hq", *flags))
+    assert "2 added" in output and "as guests" in output
     assert node.asked(IMPORT)[-1].body == {
         "what": "bookings",
         "file": base64.b64encode(file.read_bytes()).decode(),

@@ -73,5 +73,5 @@ def test_an_encoding_that_lacks_a_letter_is_no_traceback() -> None:
     script = (
         "from deskraft.client.cli import terminal; terminal.tolerate_encoding(); terminal.echo('Коворкинг')"
     )
-    told = subprocess.run([sys.executable, "-c", script], env=environment, capture_output=True, check=True)
-    assert told.stdout.startswith(b"\\u041a")
+    output = subprocess.run([sys.executable, "-c", script], env=environment, capture_output=True, check=True)
+    assert output.stdout.startswith(b"\\u041a")

@@ -59,11 +59,11 @@ def test_adding_prints_the_secret_alone_on_its_line(deskraft: Shell, node: FakeN
 
 def test_webhooks_are_listed_and_shown(deskraft: Shell, node: FakeNode) -> None:
     node.on(f"GET {HOOKS}", ok({"items": [HOOK], "next": None}), ok({"items": [], "next": None}))
-    said = deskraft("webhook", "list").stdout
-    assert said.startswith(
+    output = deskraft("webhook", "list").stdout
+    assert output.startswith(
         "w-1  active  https://example.org/hook  delivered 7, dead letters 2, failing since"
     )
-    assert said.endswith(": answered 503\n")
+    assert output.endswith(": answered 503\n")
     assert deskraft("webhook", "list").stdout == "No webhooks.\n"
     node.on(f"GET {HOOKS}/w-1", ok({**HOOK, "old_secret_until": AT}))
     assert "the old secret works until 2026-11-22 12:00 UTC" in deskraft("webhook", "show", "w-1").stdout

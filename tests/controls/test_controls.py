@@ -41,7 +41,7 @@ def test_a_world_shows_it(name: str) -> None:
     others = [seed for seed in range(min(control.by.budget, OTHER_SEEDS + 1)) if seed != pinned]
     for seed in (pinned, *others[:OTHER_SEEDS]):
         found = complaint(control.by, seed, guarded=False)
-        if found is not None and re.search(control.says, found):
+        if found is not None and re.search(control.expected_text, found):
             print(f"{name}: seed {seed}: {found}")
             return
         print(f"{name}: seed {seed} says {found!r}")
@@ -68,19 +68,19 @@ def test_a_scenario_shows_it(name: str) -> None:
     control = CONTROLS[name]
     assert isinstance(control.by, Directed)
     control.by.run(guarded=True)
-    with pytest.raises(CAUGHT, match=control.says):
+    with pytest.raises(CAUGHT, match=control.expected_text):
         control.by.run(guarded=False)
 
 
 @pytest.mark.parametrize("name", names(InLogs))
 def test_a_log_shows_it(name: str) -> None:
-    """Among the first logs of the budget there is one that the judge complains of, and it is clean with the rules as they are."""
+    """Among the first logs of the budget there is one that the checker complains of, and it is clean with the rules as they are."""
     control = CONTROLS[name]
     by = control.by
     assert isinstance(by, InLogs)
 
     def shows(batches: list[Batch]) -> bool:
-        return any(re.search(control.says, found) for found in by.complaints(batches, guarded=False))
+        return any(re.search(control.expected_text, found) for found in by.complaints(batches, guarded=False))
 
     drawn = settings(
         max_examples=by.budget, deadline=None, phases=[Phase.generate], database=None, derandomize=True

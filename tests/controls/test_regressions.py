@@ -49,7 +49,7 @@ def planted(
     owner: object,
     name: str,
     defect: object,
-    says: str | None,
+    expected_text: str | None,
     error: type[Exception] = AssertionError,
 ) -> Iterator[None]:
     """Unless `guarded`, an attribute is replaced, and the block has to raise."""
@@ -58,7 +58,7 @@ def planted(
         return
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(owner, name, defect)
-        with pytest.raises(error, match=says):
+        with pytest.raises(error, match=expected_text):
             yield
 
 

@@ -33,7 +33,7 @@ _STAYING = {"./scripts/run": "Ctrl-C stops all nodes.", "deskraft node": "event=
 
 @dataclass(frozen=True)
 class Block:
-    """One fenced block. `not_run` is the reason why nobody runs it here; `says` are commands that say what it shows.
+    """One fenced block. `not_run` is the reason why nobody runs it here; `expected_text` are commands that say what it shows.
 
     `refused` are commands that are refused here, though not to every reader.
     """
@@ -43,7 +43,7 @@ class Block:
     language: str
     text: str
     not_run: str = ""
-    says: tuple[str, ...] = ()
+    expected_text: tuple[str, ...] = ()
     refused: tuple[str, ...] = ()
 
     def __str__(self) -> str:
@@ -55,11 +55,11 @@ def blocks(path: Path) -> Iterator[Block]:
     text = path.read_text(encoding="utf-8")
     for found in _BLOCK.finditer(text):
         notes = _NOTE.findall(found[1])
-        reason = "; ".join(told for kind, told in notes if kind == "not run")
+        reason = "; ".join(result for kind, result in notes if kind == "not run")
         line = text.count("\n", 0, found.start(2)) + 1
-        says = tuple(told for kind, told in notes if kind == "says")
-        refused = tuple(told.partition(": ")[0] for kind, told in notes if kind == "refused")
-        yield Block(str(path.relative_to(ROOT)), line, found[2], found[3], reason, says, refused)
+        expected_text = tuple(result for kind, result in notes if kind == "says")
+        refused = tuple(result.partition(": ")[0] for kind, result in notes if kind == "refused")
+        yield Block(str(path.relative_to(ROOT)), line, found[2], found[3], reason, expected_text, refused)
 
 
 def clone(folder: Path, names: set[str]) -> dict[str, int]:
@@ -97,7 +97,7 @@ class Reader:
     # what befalls before a command that begins so
     before: dict[str, Callable[[], None]] = field(default_factory=dict)
     stumbles: list[str] = field(default_factory=list)
-    said: str = ""
+    output: str = ""
     _help: dict[str, str] = field(default_factory=dict)
     _windows: list[Terminal] = field(default_factory=list)
     _passwords: dict[str, str] = field(default_factory=dict)
@@ -120,7 +120,7 @@ class Reader:
 
     def last(self, pattern: str) -> str:
         """What the group of the pattern was when something like it was last said."""
-        found = re.findall(pattern, self.said)
+        found = re.findall(pattern, self.output)
         assert found, f"nothing like {pattern} was said"
         return str(found[-1])
 
@@ -157,24 +157,24 @@ class Reader:
                 self._keep(other.begin(typed, staying))
                 command = ""
                 continue
-            status, said = window.type(typed)
-            self._keep(said)
+            status, result = window.type(typed)
+            self._keep(result)
             if status is not None:
                 if status != int(command.partition(" #")[0].strip() in block.refused):
-                    self.stumbles.append(f"{block}: exit status {status} of\n{command}{said}")
+                    self.stumbles.append(f"{block}: exit status {status} of\n{command}{result}")
                 command = ""
 
     def compare(self, window: Terminal, block: Block) -> None:
         """What the block's commands say is what it shows, but for identifiers."""
-        begun = len(self.said)
-        for command in block.says:
+        begun = len(self.output)
+        for command in block.expected_text:
             self._keep(window.type(self.own_words(command))[1])
-        said, shown = (
+        result, shown = (
             re.sub(rf"{UUID}|\s+", " ", re.sub(r" --server \S+", "", text))
-            for text in (self.said[begun:], block.text)
+            for text in (self.output[begun:], block.text)
         )
-        if said.strip() != shown.strip():
-            self.stumbles.append(f"{block}: what is said is\n{self.said[begun:]}")
+        if result.strip() != shown.strip():
+            self.stumbles.append(f"{block}: what is said is\n{self.output[begun:]}")
 
     def look_up(self, window: Terminal, block: Block) -> None:
         """What is not run is at least whole, and its options are known to the program's own help."""
@@ -197,14 +197,14 @@ class Reader:
         """Keep a block of Python as a file and run it."""
         (self.folder / "sample.py").write_text(self.own_words(block.text), encoding="utf-8")
         self._login = "admin" if '"admin"' in block.text else ""
-        status, said = window.type("python sample.py")
-        self._keep(said)
+        status, result = window.type("python sample.py")
+        self._keep(result)
         if status:
-            self.stumbles.append(f"{block}: exit status {status}\n{said}")
+            self.stumbles.append(f"{block}: exit status {status}\n{result}")
 
-    def _keep(self, said: str) -> None:
-        self.said += said
-        if found := re.search(r"Password: +(\S+)", said):
+    def _keep(self, text: str) -> None:
+        self.output += text
+        if found := re.search(r"Password: +(\S+)", text):
             self._passwords["admin"] = found[1]
 
     def _answered(self, question: str) -> str:

@@ -46,21 +46,21 @@ class Terminal:
     def type(self, line: str) -> tuple[int | None, str]:
         """Type a line and wait for its end: the status, and what was said. None: the shell wants the rest of the command."""
         os.write(self._master, f"{line}\n".encode())
-        said, ended = self._read(_PROMPT)
-        return int(ended[1]) if ended[1] else None, said
+        result, ended = self._read(_PROMPT)
+        return int(ended[1]) if ended[1] else None, result
 
     def begin(self, line: str, sign: str) -> str:
         """Type a line whose command goes on, and wait until it has said `sign`; what was said until then."""
         os.write(self._master, f"{line}\n".encode())
-        said, found = self._read(re.compile(f"{re.escape(sign)}|{_PROMPT.pattern}"))
-        assert found[0] == sign, f"{line}\n{said}"
-        return said + sign
+        result, found = self._read(re.compile(f"{re.escape(sign)}|{_PROMPT.pattern}"))
+        assert found[0] == sign, f"{line}\n{result}"
+        return result + sign
 
     def interrupt(self) -> tuple[int | None, str]:
         """Press Ctrl-C, and wait for the end of what goes on."""
         os.write(self._master, b"\x03")
-        said, ended = self._read(_PROMPT)
-        return int(ended[1]) if ended[1] else None, said
+        result, ended = self._read(_PROMPT)
+        return int(ended[1]) if ended[1] else None, result
 
     def close(self) -> None:
         """End what runs in the window, and close it. A node does not end by being hung up."""

@@ -1,6 +1,6 @@
 """Every code block of the pages does what a reader expects who follows them to the letter: from a fresh clone, in the page's order.
 
-A block that cannot be run here says why, in a comment of the page right above it: `<!-- not run: the reason -->`. What other tests judge as
+A block that cannot be run here says why, in a comment of the page right above it: `<!-- not run: the reason -->`. What other tests check as
 a whole (recorded samples, generated pages, the webhook receivers of events.md) is left to them.
 """
 
@@ -64,14 +64,14 @@ def test_an_id_that_contains_a_port_is_typed_as_it_is(tmp_path: Path) -> None:
 def test_what_is_not_run_is_counted() -> None:
     """docs/internals/testing.md tells how many blocks nobody runs, so that another one does not slip in."""
     reasons = [block for page in BLOCKS.values() for block in page if block.not_run]
-    told = re.search(
+    output = re.search(
         r"(\d+) blocks that are not run", (DOCS / "internals/testing.md").read_text(encoding="utf-8")
     )
-    assert told and int(told[1]) == len(reasons), [str(block) for block in reasons]
+    assert output and int(output[1]) == len(reasons), [str(block) for block in reasons]
 
 
 def test_every_language_has_its_reader() -> None:
-    """`text` is what programs and files look like, and diagrams are judged in test_docs.py; requests are sent by the maker of the samples."""
+    """`text` is what programs and files look like, and diagrams are checked in test_docs.py; requests are sent by the maker of the samples."""
     for name, page in BLOCKS.items():
         known = {"sh", "python", "json", "yaml", "text", "mermaid", "http"}
         assert {block.language for block in page} <= known, name
@@ -151,8 +151,8 @@ def _code(mails: MailServer) -> str:
 def _receipt(port: int) -> str:
     """Index and digest of something that a node has answered."""
     with urllib.request.urlopen(f"http://127.0.0.1:{port}/api/v1/cluster") as answer:
-        told = json.load(answer)
-    return f"{told['applied_index']} {told['digest']}"
+        body = json.load(answer)
+    return f"{body['applied_index']} {body['digest']}"
 
 
 def _stop(reader: Reader, node: str) -> None:
@@ -182,7 +182,7 @@ def _read(reader: Reader, pages: Sequence[str]) -> None:
                         reader.look_up(window, block)
                 elif block.language == "sh":
                     reader.type(window, block)
-                elif block.says:
+                elif block.expected_text:
                     reader.compare(window, block)
                 elif block.language == "python" and name != "docs/integrating/events.md":
                     reader.run(window, block)

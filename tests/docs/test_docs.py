@@ -76,7 +76,7 @@ def quoted_messages() -> Iterator[str]:
 
 @pytest.mark.parametrize("quoted", list(quoted_messages()))
 def test_quoted_messages_are_those_of_the_code(quoted: str) -> None:
-    """The fixed pieces of each message stand in the code; what varies is a gap on both sides."""
+    """The fixed chunks of each message stand in the code; what varies is a gap on both sides."""
     source = "\n".join(
         file.read_text(encoding="utf-8")
         for room in ("api", "node", "statemachine", "deskraft")
@@ -84,11 +84,11 @@ def test_quoted_messages_are_those_of_the_code(quoted: str) -> None:
     )
     source = re.sub(r"\"\s*\n\s*f?\"", "", source)  # a text that goes on in the next line
     gaps = r"…|: |identity\.json|\.\.\.|\(host:port\)|\bN\b|\bn\d\b|\b\d+\b|\.dsk|\.seg|snapshot-|journal-|\bok\b|DESKRAFT_ADMIN_PASSWORD"
-    pieces = [piece.strip(" :,()") for piece in re.split(gaps, quoted)]
-    wanted = [piece for piece in pieces if len(piece) > 3]
+    chunks = [part.strip(" :,()") for part in re.split(gaps, quoted)]
+    wanted = [part for part in chunks if len(part) > 3]
     assert wanted or quoted in ("cluster.yml: …", "journal-….seg: …"), quoted
-    for piece in wanted:
-        assert piece in source, f"{quoted!r}: {piece!r}"
+    for chunk in wanted:
+        assert chunk in source, f"{quoted!r}: {chunk!r}"
 
 
 def test_constants_named_in_the_text_exist() -> None:
@@ -180,7 +180,7 @@ def test_reliability_is_drawn_from_the_records() -> None:
     assert recorded.draw(text) == text
 
 
-def said_on_the_page(language: str) -> set[str]:
+def page_texts(language: str) -> set[str]:
     """The texts of the page and their first sentences, without counts in brackets; apostrophes as one types them."""
     known: dict[str, str | dict[str, str]] = {}
     for file in (ROOT / "api/web/locales").rglob(f"{language}.json"):
@@ -198,4 +198,4 @@ def test_what_is_bold_in_the_guides_is_said_on_the_page(name: str, language: str
     english, russian = page(name).split("\n## Что", 1) if name == "privacy.md" else (page(name), page(name))
     quoted = re.findall(r"\*\*(.+?)\*\*", " ".join((english if language == "en" else russian).split()))
     assert quoted
-    assert sorted(set(quoted) - said_on_the_page(language)) == []
+    assert sorted(set(quoted) - page_texts(language)) == []

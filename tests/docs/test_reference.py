@@ -17,7 +17,7 @@ def test_changed_missing_and_leftover_pages_are_found(tmp_path):
     assert outdated(pages, tmp_path) == ["changed.md", "leftover.md", "missing.md"]
 
 
-@pytest.mark.parametrize("name", ["NO_SUCH_CONSTANT", "CALLS"])
+@pytest.mark.parametrize("name", ["NO_SUCH_CONSTANT", "ROUTES"])
 def test_a_missing_or_ambiguous_definition_is_an_error(name):
     with pytest.raises(LookupError, match=name):
         find(name)

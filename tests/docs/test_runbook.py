@@ -11,7 +11,7 @@ import pytest
 
 from deskraft.console import main
 from scripts.tools.cluster.cluster import ROOT
-from scripts.tools.operator_drill.__main__ import obstacle
+from scripts.tools.operator_drill.__main__ import check_machine
 from scripts.tools.operator_drill.situations import SITUATIONS
 from scripts.tools.operator_drill.stage import RUNBOOK, blocks_of, signs_of
 
@@ -47,6 +47,6 @@ def test_incidents_name_real_alerts_and_findings(page: str) -> None:
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
 def test_the_drill() -> None:
-    if reason := obstacle():
+    if reason := check_machine():
         pytest.skip(reason)
     subprocess.run([sys.executable, "-m", "scripts.tools.operator_drill"], cwd=ROOT, check=True)

@@ -11,8 +11,8 @@ import grimp
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-ROOMS = ("statemachine", "node", "api", "client")
-FILES = [file for room in ROOMS for file in sorted((ROOT / room).rglob("*.py"))]
+PACKAGES = ("statemachine", "node", "api", "client")
+FILES = [file for package in PACKAGES for file in sorted((ROOT / package).rglob("*.py"))]
 REFERENCE = re.compile(r"`(\w+(?:[./]\w+)+)`")
 
 
@@ -23,11 +23,11 @@ def words(file: Path) -> frozenset[str]:
 
 
 def is_stale(reference: str) -> bool:
-    """For paths, `room.module.name` and `Class.member`. Other references may be to libraries or settings."""
+    """For paths, `package.module.name` and `Class.member`. Other references may be to libraries or settings."""
     first, *rest = re.split(r"[./]", reference)
     if "/" in reference:
-        return first in (*ROOMS, "docs", "scripts", "tests") and not (ROOT / reference).exists()
-    if first in ROOMS:
+        return first in (*PACKAGES, "docs", "scripts", "tests") and not (ROOT / reference).exists()
+    if first in PACKAGES:
         path = ROOT / first
         while rest and (path / rest[0] / "__init__.py").exists():
             path /= rest.pop(0)

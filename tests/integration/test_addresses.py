@@ -24,8 +24,8 @@ async def test_a_cluster_runs_on_ipv6_with_tls(tmp_path: Path) -> None:
     files = {"cert_file": "certs/{id}.pem", "key_file": "certs/{id}.key", "ca_file": "certs/ca.pem"}
     async with running_cluster(tmp_path, hosts=["[::1]"] * 3, extra={"peer_tls": files}) as cluster:
         assert len(await booked(cluster)) == 3
-        code, said = await deskraft(cluster, "cluster", "verify", home=tmp_path)
-        assert code == 0, said
+        code, output = await deskraft(cluster, "cluster", "verify", home=tmp_path)
+        assert code == 0, output
         cluster.assert_no_traceback()
 
 

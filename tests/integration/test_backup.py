@@ -55,22 +55,22 @@ async def test_without_init_the_old_secret_file_opens_the_backup(tmp_path: Path)
 
         before = await booked(cluster)
         await run("login", ADMIN_LOGIN)
-        code, said = await run("cluster", "backup", backup)
-        assert code == 0 and "Keep a copy" in said, said
-        code, said = await run("cluster", "verify", backup, *config)
-        assert code == 0, said
+        code, output = await run("cluster", "backup", backup)
+        assert code == 0 and "Keep a copy" in output, output
+        code, output = await run("cluster", "verify", backup, *config)
+        assert code == 0, output
         old = shutil.copy(tmp_path / "secret", tmp_path / "old-secret")
         (tmp_path / "secret").write_text(old.read_text() + "n" * 40)
-        code, said = await run("cluster", "reload")
-        assert code == 0 and "Keep a copy" in said, said
+        code, output = await run("cluster", "reload")
+        assert code == 0 and "Keep a copy" in output, output
 
         cluster.kill_all()
         shutil.rmtree(tmp_path / "data")
         (tmp_path / "secret").write_text("n" * 40)
-        code, said = await run("cluster", "restore", backup, *config)
-        assert code == 2 and "--secret-file" in said, said
-        code, said = await run("cluster", "restore", backup, *config, "--secret-file", str(old))
-        assert code == 0, said
+        code, output = await run("cluster", "restore", backup, *config)
+        assert code == 2 and "--secret-file" in output, output
+        code, output = await run("cluster", "restore", backup, *config, "--secret-file", str(old))
+        assert code == 0, output
         for node in cluster:
             node.start()
         await cluster.wait_until_ready()
@@ -92,13 +92,13 @@ async def test_a_restore_lists_access_and_ends_it_on_request(tmp_path: Path, rev
             feed = await client.open_calendar("hq", names=True)
             kiosk = await client.add_kiosk("hq", "Lobby")
         await deskraft(cluster, "login", ADMIN_LOGIN, home=tmp_path)
-        code, said = await deskraft(cluster, "cluster", "backup", backup, home=tmp_path)
-        assert code == 0, said
+        code, output = await deskraft(cluster, "cluster", "backup", backup, home=tmp_path)
+        assert code == 0, output
         cluster.kill_all()
         shutil.rmtree(tmp_path / "data")
 
         options = ["--secret-file", str(tmp_path / "secret"), *(["--revoke-access"] if revoke else [])]
-        code, said = await deskraft(cluster, "cluster", "restore", backup, *config, *options, home=tmp_path)
+        code, output = await deskraft(cluster, "cluster", "restore", backup, *config, *options, home=tmp_path)
         mark = " (ended)" if revoke else ""
         assert (
             code == 0
@@ -107,9 +107,9 @@ async def test_a_restore_lists_access_and_ends_it_on_request(tmp_path: Path, rev
                 f"Calendar feeds{mark}: 1\n  {ADMIN_LOGIN}: hq, with names\nKiosks{mark}: 1\n  Lobby: hq\n"
                 "Blocks, demotions and erasures made after the backup are undone"
             )
-            in said
-        ), said
-        assert ("--revoke-access" in said) != revoke
+            in output
+        ), output
+        assert ("--revoke-access" in output) != revoke
         for node in cluster:
             node.start()
         await cluster.wait_until_ready()
@@ -126,28 +126,30 @@ async def test_backup_destroy_restore(tmp_path: Path) -> None:
     backup = tmp_path / "all.backup"
     async with running_cluster(tmp_path) as cluster:
         before = await booked(cluster)
-        code, said = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
-        assert code == 1 and "log in" in said.lower(), said
+        code, output = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
+        assert code == 1 and "log in" in output.lower(), output
         assert not backup.exists()
         assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
         config = ["--config", str(tmp_path / "cluster.yml")]
-        code, said = await deskraft(cluster, "init", *config, home=home)
-        assert code == 0, said
+        code, output = await deskraft(cluster, "init", *config, home=home)
+        assert code == 0, output
         recovery_key = tmp_path / "recovery.key"
-        recovery_key.write_text("\n".join(said.splitlines()[:3]))
+        recovery_key.write_text("\n".join(output.splitlines()[:3]))
         identity = ["--identity", str(recovery_key)]
         for node in cluster:  # as it is told: one after the other
             await node.terminate()
             node.start()
             await cluster.wait_until_ready()
-        code, said = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
-        assert code == 0, said
+        code, output = await deskraft(cluster, "cluster", "backup", str(backup), home=home)
+        assert code == 0, output
         assert backup.stat().st_mode & 0o777 == 0o600
         assert not any(secret in backup.read_bytes() for secret in (b"ada-lovelace", b"argon2", b"confirmed"))
-        code, said = await deskraft(cluster, "cluster", "verify", str(backup), home=home)
-        assert code == 1 and "undamaged" in said and "NOT PROVED" in said, said
-        code, said = await deskraft(cluster, "cluster", "verify", str(backup), *identity, "--json", home=home)
-        assert code == 0 and json.loads(said)["examined"][0]["bookings"] == 3, said
+        code, output = await deskraft(cluster, "cluster", "verify", str(backup), home=home)
+        assert code == 1 and "undamaged" in output and "NOT PROVED" in output, output
+        code, output = await deskraft(
+            cluster, "cluster", "verify", str(backup), *identity, "--json", home=home
+        )
+        assert code == 0 and json.loads(output)["examined"][0]["bookings"] == 3, output
 
         async with Client(cluster.urls) as client:  # after the backup: lost with the cluster
             await client.login("ada-lovelace", "a long pass phrase")
@@ -158,12 +160,12 @@ async def test_backup_destroy_restore(tmp_path: Path) -> None:
         shutil.move(tmp_path / "data", old)
 
         restore = ["cluster", "restore", str(backup), *config]
-        code, said = await deskraft(cluster, *restore, home=home)
-        assert code == 2 and "--identity" in said, said
-        code, said = await deskraft(cluster, *restore, *identity, home=home)
-        assert code == 0, said
-        code, said = await deskraft(cluster, *restore, *identity, home=home)
-        assert code == 1 and "is not empty" in said
+        code, output = await deskraft(cluster, *restore, home=home)
+        assert code == 2 and "--identity" in output, output
+        code, output = await deskraft(cluster, *restore, *identity, home=home)
+        assert code == 0, output
+        code, output = await deskraft(cluster, *restore, *identity, home=home)
+        assert code == 1 and "is not empty" in output
         for node in cluster:
             node.start()
         await cluster.wait_until_ready()
@@ -217,34 +219,34 @@ async def test_proof_of_running_members_and_of_their_files(tmp_path: Path) -> No
             await client.login("ada-lovelace", "a long pass phrase")
             index, digest = client.last_receipt
         await cluster.wait_until_equal()
-        code, said = await deskraft(cluster, "cluster", "verify", home=home)
-        assert code == 0 and "PROVED: all 3 members" in said, said
-        code, said = await deskraft(cluster, "cluster", "receipt", str(index), digest, home=home)
-        assert code == 0, said
-        code, said = await deskraft(cluster, "cluster", "receipt", str(index), "0" * 32, home=home)
-        assert code == 1 and "NOT PROVED" in said, said
-        code, said = await deskraft(
+        code, output = await deskraft(cluster, "cluster", "verify", home=home)
+        assert code == 0 and "PROVED: all 3 members" in output, output
+        code, output = await deskraft(cluster, "cluster", "receipt", str(index), digest, home=home)
+        assert code == 0, output
+        code, output = await deskraft(cluster, "cluster", "receipt", str(index), "0" * 32, home=home)
+        assert code == 1 and "NOT PROVED" in output, output
+        code, output = await deskraft(
             cluster, "cluster", "verify", "--data-dir", str(tmp_path / "data"), home=home
         )
-        assert code == 1 and said.count("in use by a running member") == 3, said
+        assert code == 1 and output.count("in use by a running member") == 3, output
 
         await cluster["n3"].terminate()
-        code, said = await deskraft(cluster, "cluster", "verify", home=home)
-        assert code == 1 and "n3 does not answer" in said, said
+        code, output = await deskraft(cluster, "cluster", "verify", home=home)
+        assert code == 1 and "n3 does not answer" in output, output
         for node in (cluster["n1"], cluster["n2"]):
             await node.terminate()
         folders = tmp_path / "data"
-        code, said = await deskraft(cluster, "cluster", "verify", "--data-dir", str(folders), home=home)
-        assert code == 0 and said.endswith("PROVED.\n"), said
+        code, output = await deskraft(cluster, "cluster", "verify", "--data-dir", str(folders), home=home)
+        assert code == 0 and output.endswith("PROVED.\n"), output
 
         snapshot = max((folders / "n2").glob("snapshot-*.dsk"))
         data = bytearray(snapshot.read_bytes())
         data[len(data) // 2] ^= 1
         snapshot.write_bytes(data)
-        code, said = await deskraft(
+        code, output = await deskraft(
             cluster, "cluster", "verify", "--data-dir", str(folders / "n2"), home=home
         )
-        assert code == 1 and snapshot.name in said, said
+        assert code == 1 and snapshot.name in output, output
         cluster.assert_no_traceback()
 
 
@@ -261,15 +263,15 @@ async def test_scheduled_backups_go_on_when_the_leader_dies(tmp_path: Path) -> N
         await booked(cluster)
         Keyring.add_backup_key(tmp_path / "secret", key.backup_key)
         assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0
-        code, said = await deskraft(cluster, "cluster", "reload", home=home)
-        assert code == 0 and said.count("applied secret") == 3, said
+        code, output = await deskraft(cluster, "cluster", "reload", home=home)
+        assert code == 0 and output.count("applied secret") == 3, output
 
         async def comes() -> bool:
             return bool(backups_in(folder))
 
         plan = ["--every", "1d", "--keep", "3", "--to", str(folder)]
-        code, said = await deskraft(cluster, "cluster", "backups", *plan, home=home)
-        assert code == 0 and f"every 24 h into {folder}" in said, said
+        code, output = await deskraft(cluster, "cluster", "backups", *plan, home=home)
+        assert code == 0 and f"every 24 h into {folder}" in output, output
         await cluster.wait_until(comes, BACKUP_SECONDS, "no backup comes")
         (first,) = backups_in(folder)
         assert examine_backup(first, key).proved and examine_backup(first, key).bookings == 3

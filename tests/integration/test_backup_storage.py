@@ -50,8 +50,8 @@ async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
     ]
     async with running_cluster(folder, extra=extra) as cluster:
         await booked(cluster)
-        code, said = await deskraft(cluster, *drill, home=folder)
-        assert code == 1 and "there is no scheduled backup" in said, said
+        code, output = await deskraft(cluster, *drill, home=folder)
+        assert code == 1 and "there is no scheduled backup" in output, output
         Keyring.add_backup_key(folder / "secret", KEY.backup_key)
         document = yaml.safe_load((folder / "cluster.yml").read_text())
         document["bootstrap"]["backup"] = {"every": "1d", "keep": 2, "to": to}
@@ -64,11 +64,11 @@ async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
             return any("event=backup-written" in line for node in cluster for line in node.last_run())
 
         await cluster.wait_until(written, BACKUP_SECONDS, "no backup comes")
-        code, said = await deskraft(cluster, *drill, home=folder)
-        assert code == 0 and "; 3 bookings;" in said and "started, read and written to" in said, said
+        code, output = await deskraft(cluster, *drill, home=folder)
+        assert code == 0 and "; 3 bookings;" in output and "started, read and written to" in output, output
         (folder / "key").write_text(RecoveryKey.generate().text)
-        code, said = await deskraft(cluster, *drill, home=folder)
-        assert code == 1 and "NOT PROVED" in said, said
+        code, output = await deskraft(cluster, *drill, home=folder)
+        assert code == 1 and "NOT PROVED" in output, output
         cluster.assert_no_traceback()
 
 
@@ -109,7 +109,7 @@ def test_a_large_one_goes_in_parts_and_a_spoiled_one_does_not_stay(
     bucket, part = Bucket("s3://backups/large/", S3Config(s3.endpoint)), tmp_path / "part"
     part.write_bytes(os.urandom(11 << 20))
     bucket.publish(part, "good")
-    monkeypatch.setattr(bucket, "_pieces", lambda _: iter([b"something else"]))
+    monkeypatch.setattr(bucket, "_chunks", lambda _: iter([b"something else"]))
     with pytest.raises(StorageError, match="different content"):
         bucket.publish(part, "spoiled")
     assert bucket.names("") == ["good"]

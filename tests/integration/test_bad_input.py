@@ -21,7 +21,7 @@ import pytest
 
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.cluster.cluster import SPACES, ProcessCluster, running_cluster
-from scripts.tools.cluster.raw import PASSWORD, Raw, Said, slot
+from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse, slot
 from scripts.tools.seeds import seed_of_run
 
 SPREE: dict[str, Any] = {
@@ -142,24 +142,24 @@ PEOPLE = [
 ]  # fmt: skip
 
 
-def _check(case: Case, said: Said) -> None:
-    assert (said.status, said.code) == (case.status, case.code), (case.name, said)
-    assert said.index > 0, case.name
-    if said.status >= 400:
-        assert said.headers["Content-Type"] == "application/problem+json", case.name
-        assert said.body["status"] == said.status
-        assert said.body["title"] and said.body["detail"], case.name
+def _check(case: Case, response: RawResponse) -> None:
+    assert (response.status, response.code) == (case.status, case.code), (case.name, response)
+    assert response.index > 0, case.name
+    if response.status >= 400:
+        assert response.headers["Content-Type"] == "application/problem+json", case.name
+        assert response.body["status"] == response.status
+        assert response.body["title"] and response.body["detail"], case.name
     if case.code == "invalid-body":
-        assert all(error["detail"] for error in said.body["errors"]), case.name
-        assert said.body["errors"], case.name
-    if said.status == 401:
-        assert said.headers["WWW-Authenticate"] == "Bearer", case.name
+        assert all(error["detail"] for error in response.body["errors"]), case.name
+        assert response.body["errors"], case.name
+    if response.status == 401:
+        assert response.headers["WWW-Authenticate"] == "Bearer", case.name
 
 
-async def _ask(raw: Raw, cluster: ProcessCluster, number: int, case: Case) -> None:
+async def _request(raw: Raw, cluster: ProcessCluster, number: int, case: Case) -> None:
     node = list(cluster)[number % 3]
     options: dict[str, Any] = {"data": case.body} if isinstance(case.body, bytes) else {"body": case.body}
-    _check(case, await raw.ask(node, case.method, case.path, headers=case.headers, **options))
+    _check(case, await raw.request(node, case.method, case.path, headers=case.headers, **options))
 
 
 def _forged(token: str, secret: Keyring) -> dict[str, str]:
@@ -219,9 +219,9 @@ async def test_each_mistake_has_its_answer(tmp_path: Path) -> None:
         bob = await Raw(cluster.session).sign_in(nodes, "cop", rng=rng)  # "сор" in Cyrillic looks the same
         nobody = Raw(cluster.session)
         for number, case in enumerate(BODIES + PLACES):
-            await _ask(ada, cluster, number, case)
+            await _request(ada, cluster, number, case)
         for number, case in enumerate(PEOPLE):
-            await _ask(nobody, cluster, number, case)
+            await _request(nobody, cluster, number, case)
         await _of_other_people(cluster, ada, bob)
         await _with_bad_tokens(cluster, ada)
         kept = {node.id: await ada.all_bookings(node) for node in nodes}
@@ -229,8 +229,8 @@ async def test_each_mistake_has_its_answer(tmp_path: Path) -> None:
         assert kept["n1"] == kept["n2"] == kept["n3"]
         assert (await ada.post(nodes[0], "/api/v1/auth/logout")).status == 204
         for node in nodes:
-            said = await ada.get(node, "/history")
-            assert (said.status, said.code) == (401, "unauthenticated"), node.id
+            response = await ada.get(node, "/history")
+            assert (response.status, response.code) == (401, "unauthenticated"), node.id
         await cluster.wait_until_equal()
         cluster.assert_no_traceback()
 
@@ -246,10 +246,12 @@ async def _of_other_people(cluster: ProcessCluster, ada: Raw, bob: Raw) -> None:
         (n3, "POST", f"{path}/cancel", {}),
         (n1, "POST", "/cancel", {"booking_id": mine.body["id"]}),
     ):
-        said = await bob.ask(node, method, where, body)
+        response = await bob.request(node, method, where, body)
         unknown = where.replace(mine.body["id"], "01a2046e-5d16-7bb3-96cd-f726d460853e")
-        other = await bob.ask(node, method, unknown, {"booking_id": "none"} if where == "/cancel" else body)
-        assert (said.status, said.code, said.body) == (404, "booking-not-found", other.body)
+        other = await bob.request(
+            node, method, unknown, {"booking_id": "none"} if where == "/cancel" else body
+        )
+        assert (response.status, response.code, response.body) == (404, "booking-not-found", other.body)
     same_key = await bob.post(n2, BOOKINGS, slot(DAY, 12), key="mine")
     assert (same_key.status, same_key.code) == (409, "seat-taken"), "keys of different people are different"
     assert (await ada.get(n3, path)).body["status"] == "confirmed"
@@ -265,13 +267,13 @@ async def _with_bad_tokens(cluster: ProcessCluster, ada: Raw) -> None:
     calls = (("GET", "/history", None), ("POST", BOOKINGS, slot(DAY, 15)), ("GET", "/api/v1/me", None))
     for number, (name, token) in enumerate(forged.items()):
         for method, path, body in calls:
-            said = await Raw(cluster.session, token).ask(nodes[number % 3], method, path, body)
-            _check(Case(f"token: {name}", 401, "unauthenticated", path, body), said)
+            response = await Raw(cluster.session, token).request(nodes[number % 3], method, path, body)
+            _check(Case(f"token: {name}", 401, "unauthenticated", path, body), response)
     for scheme in ("Basic", "bearer x", "Token"):
-        said = await Raw(cluster.session).get(
+        response = await Raw(cluster.session).get(
             nodes[0], "/api/v1/me", headers={"Authorization": f"{scheme} {ada.token}"}
         )
-        assert said.status == 401, scheme
+        assert response.status == 401, scheme
 
 
 async def test_a_hundred_guesses_at_a_password(tmp_path: Path) -> None:
@@ -289,16 +291,16 @@ async def test_a_hundred_guesses_at_a_password(tmp_path: Path) -> None:
             for number in range(100)
         ]
         booked = [await ada.post(n1, BOOKINGS, slot(DAY, 8 + number)) for number in range(10)]
-        assert [said.status for said in booked] == [201] * 10
+        assert [response.status for response in booked] == [201] * 10
         ends = await asyncio.gather(*guesses)
-        assert {(said.status, said.code) for said in ends} <= {
+        assert {(response.status, response.code) for response in ends} <= {
             (401, "wrong-credentials"),
             (429, "overloaded"),
             (429, "too-many-attempts"),
         }
-        assert any(said.status == 429 for said in ends)
-        assert all("Retry-After" in said.headers for said in ends if said.status == 429)
-        assert max(said.seconds for said in [*ends, *booked]) < 3
+        assert any(response.status == 429 for response in ends)
+        assert all("Retry-After" in response.headers for response in ends if response.status == 429)
+        assert max(response.seconds for response in [*ends, *booked]) < 3
         known = {**_person("ada"), "device_token": ada.device_token}
         assert (await Raw(cluster.session).post(n2, LOGIN, known)).status == 200
         cluster.assert_no_traceback()

@@ -30,7 +30,7 @@ async def cluster(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Pro
 
 
 class Far:
-    """A long way to a node: a port whose every piece of traffic arrives late; `requests` counts those that took it."""
+    """A long way to a node: a port whose every chunk of traffic arrives late; `requests` counts those that took it."""
 
     def __init__(self, port: int) -> None:
         self.target_port = port

@@ -19,7 +19,7 @@ import pytest
 
 from scripts.tools.chaos.wires import on_wires
 from scripts.tools.cluster.cluster import NodeProcess, running_cluster
-from scripts.tools.cluster.raw import Raw, Said, slot
+from scripts.tools.cluster.raw import Raw, RawResponse, slot
 from scripts.tools.seeds import seed_of_run
 
 CUTS = 2
@@ -38,11 +38,11 @@ class _Watch:
         self.seen: Counter[str] = Counter()
         self.stop = asyncio.Event()
 
-    def acknowledged(self, said: Said) -> None:
+    def acknowledged(self, response: RawResponse) -> None:
         """A booking was confirmed, and whoever asks from now on must see it."""
-        assert said.status == 201, said
-        self.index = max(self.index, said.index)
-        self.ids.add(said.body["id"])
+        assert response.status == 201, response
+        self.index = max(self.index, response.index)
+        self.ids.add(response.body["id"])
 
     async def read(self, path: str) -> None:
         """Ask again and again, several at a time."""
@@ -54,22 +54,24 @@ class _Watch:
     async def _read_once(self, path: str) -> None:
         index, ids = self.index, set(self.ids)
         try:
-            said = await self.ada.get(self.node, path)
+            response = await self.ada.get(self.node, path)
         except (aiohttp.ClientError, OSError, TimeoutError):
             self.seen["silent"] += 1
             return
-        if said.status == 503:
+        if response.status == 503:
             self.seen["refused"] += 1
             return
-        assert said.status == 200, said
-        shown = {item["id"] for item in said.body["items"]}
+        assert response.status == 200, response
+        shown = {item["id"] for item in response.body["items"]}
         if "stale" in path:
-            old = said.index < index
+            old = response.index < index
             self.seen["old, and says so" if old else "stale and fresh"] += 1
             assert old or ids <= shown
             return
         self.seen["fresh"] += 1
-        assert said.index >= index, f"{self.node.id} answered of {said.index} when {index} was acknowledged"
+        assert response.index >= index, (
+            f"{self.node.id} answered of {response.index} when {index} was acknowledged"
+        )
         assert ids <= shown, f"{self.node.id} left out {ids - shown}"
 
 
@@ -91,7 +93,7 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
             others = [node for node in nodes if node is not old]
             old_wires = [wire for node in others for wire in network.between(old.id, node.id)]
             watch = _Watch(ada, old)
-            told: dict[str, asyncio.Task[Said]] = {}
+            responses: dict[str, asyncio.Task[RawResponse]] = {}
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(watch.read("/history?limit=200"))
                 tasks.create_task(watch.read("/history?limit=200&consistency=stale"))
@@ -104,18 +106,20 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
                     key, made = f"b{made}", made + 1
                     wishes[key] = slot(f"2038-03-{1 + made // 14:02}", 8 + made % 14)
                     if made % 4 == 0:  # on the old one: whatever it says must hold
-                        told[key] = tasks.create_task(_ask(ada, old, wishes[key], key))
+                        responses[key] = tasks.create_task(_request(ada, old, wishes[key], key))
                     else:
-                        said = await ada.settle(others, "/api/v1/bookings", wishes[key], key, rng=rng)
-                        watch.acknowledged(said)
-                        kept[key] = said.body["id"]
+                        response = await ada.post_with_retries(
+                            others, "/api/v1/bookings", wishes[key], key, rng=rng
+                        )
+                        watch.acknowledged(response)
+                        kept[key] = response.body["id"]
                     await asyncio.sleep(0.05)
                     if time.monotonic() > mend_at:
                         partition.close()
                 partition.close()
                 watch.stop.set()
-            for key, task in told.items():
-                settled = await ada.settle(nodes, "/api/v1/bookings", wishes[key], key, rng=rng)
+            for key, task in responses.items():
+                settled = await ada.post_with_retries(nodes, "/api/v1/bookings", wishes[key], key, rng=rng)
                 assert settled.status == 201, settled
                 first = task.result()
                 seen[f"write {first.status} {first.code}"] += 1
@@ -135,7 +139,7 @@ async def test_a_leader_that_is_cut_off_tells_nothing_old(tmp_path: Path) -> Non
         cluster.assert_no_traceback()
 
 
-async def _ask(ada: Raw, node: NodeProcess, body: Any, key: str) -> Said:
-    said = await ada.post(node, "/api/v1/bookings", body, key=key)
-    assert said.status in {201, 503}, said
-    return said
+async def _request(ada: Raw, node: NodeProcess, body: Any, key: str) -> RawResponse:
+    response = await ada.post(node, "/api/v1/bookings", body, key=key)
+    assert response.status in {201, 503}, response
+    return response

@@ -73,13 +73,13 @@ async def test_real_nodes_fit_them(tmp_path: Path) -> None:
         tmp_path, under_of=lambda node_id: counted if node_id == "n3" else ()
     ) as cluster:
         await Raw(cluster.session).sign_in(list(cluster), "ada", rng=random.Random(1))
-        async with prometheus(tmp_path, cluster) as ask:
+        async with prometheus(tmp_path, cluster) as request:
             await cluster.wait_until(
-                lambda: seen_by(ask, len(list(cluster))), STOP_SECONDS, "Prometheus sees not all nodes"
+                lambda: seen_by(request, len(list(cluster))), STOP_SECONDS, "Prometheus sees not all nodes"
             )
             for query in queries_of_the_dashboard():
-                assert await ask(query) or "outbox" in query, query
-            assert not await ask('ALERTS{alertstate="firing"}')
+                assert await request(query) or "outbox" in query, query
+            assert not await request('ALERTS{alertstate="firing"}')
         assert await cluster["n3"].terminate() == 0
         await cluster.wait_until(lambda: written(calls), STOP_SECONDS, "strace has not ended")
     made = {line.split()[-1] for line in calls.read_text(encoding="utf-8").splitlines()[2:-2]}
@@ -143,7 +143,7 @@ async def prometheus(folder: Path, cluster: ProcessCluster) -> AsyncIterator[Any
             preexec_fn=die_with_parent if sys.platform == "linux" else None,
         )
 
-    async def ask(query: str) -> list[dict[str, Any]]:
+    async def request(query: str) -> list[dict[str, Any]]:
         async with cluster.session.get(f"http://{address}/api/v1/query", params={"query": query}) as answer:
             body = await answer.json()
             assert body["status"] == "success", body
@@ -151,16 +151,16 @@ async def prometheus(folder: Path, cluster: ProcessCluster) -> AsyncIterator[Any
             return found
 
     try:
-        yield ask
+        yield request
     finally:
         process.terminate()
         await asyncio.wait_for(process.wait(), STOP_SECONDS)
 
 
-async def seen_by(ask: Any, count: int) -> bool:
+async def seen_by(request: Any, count: int) -> bool:
     """Whether it has read each node at least twice, so that it can tell rates."""
     try:
-        found = await ask('count_over_time(up{job="deskraft"}[1m]) > 3')
+        found = await request('count_over_time(up{job="deskraft"}[1m]) > 3')
     except (OSError, aiohttp.ClientError):
         return False  # it is starting
     return len(found) == count

@@ -15,25 +15,25 @@ async def test_a_dead_node_is_found_and_no_secret_is_packed(tmp_path: Path) -> N
     home.mkdir()
     async with running_cluster(tmp_path) as cluster:
         await booked(cluster)
-        code, said = await deskraft(cluster, "cluster", "doctor", "--json", home=home)
-        told = json.loads(said)
-        assert code == 1 and list(told["nodes"]) == ["n1", "n2", "n3"], said
-        found = [(each["member"], each["about"]) for each in told["findings"]]
+        code, output = await deskraft(cluster, "cluster", "doctor", "--json", home=home)
+        body = json.loads(output)
+        assert code == 1 and list(body["nodes"]) == ["n1", "n2", "n3"], output
+        found = [(each["member"], each["about"]) for each in body["findings"]]
         assert ("n1, n2, n3", "secret") in found  # nobody has run `deskraft init`
         # A busy machine may have slow disks and little memory; nothing else is wrong here.
         unsafe = {"registration", "backup schedule"}
         assert unsafe <= {about for _, about in found} <= {"secret", "disk", "memory", "files", *unsafe}
 
         cluster["n3"].kill()
-        code, said = await deskraft(cluster, "cluster", "doctor", home=home)
-        assert code == 1 and f"FAULT  n3: does not answer at {cluster['n3'].url}" in said, said
+        code, output = await deskraft(cluster, "cluster", "doctor", home=home)
+        assert code == 1 and f"FAULT  n3: does not answer at {cluster['n3'].url}" in output, output
 
         packed = tmp_path / "help.tar.gz"
-        code, said = await deskraft(
+        code, output = await deskraft(
             cluster, "cluster", "support", str(packed), "--config", str(tmp_path / "cluster.yml"),
             "--log", str(cluster["n1"].log), home=home,
         )  # fmt: skip
-        assert code == 0, said
+        assert code == 0, output
         with tarfile.open(packed) as archive:
             archive.extractall(tmp_path / "unpacked", filter="data")
         texts = {path.name: path.read_text() for path in (tmp_path / "unpacked").rglob("*") if path.is_file()}
@@ -49,15 +49,15 @@ async def test_a_dead_node_is_found_and_no_secret_is_packed(tmp_path: Path) -> N
 
         assert "no majority" not in texts["findings.txt"]
         cluster["n2"].kill()
-        code, said = await deskraft(cluster, "cluster", "doctor", home=home)
-        assert code == 1 and said.startswith("FAULT  there is no majority: of 3 voters, n2 and n3"), said
-        assert "deskraft cluster recover" in said
+        code, output = await deskraft(cluster, "cluster", "doctor", home=home)
+        assert code == 1 and output.startswith("FAULT  there is no majority: of 3 voters, n2 and n3"), output
+        assert "deskraft cluster recover" in output
 
 
 async def test_the_check_before_a_restart_works_beside_the_running_node(tmp_path: Path) -> None:
     async with running_cluster(tmp_path) as cluster:
         check = cluster["n1"].refuses_to_start
-        status, said = await check("--check")
-        assert status == 0 and "are valid for n1" in said, said
-        status, said = await check("--check", "--data-dir", str(cluster["n2"].data_dir))
-        assert status == 2 and "belongs to member n2" in said, said
+        status, response = await check("--check")
+        assert status == 0 and "are valid for n1" in response, response
+        status, response = await check("--check", "--data-dir", str(cluster["n2"].data_dir))
+        assert status == 2 and "belongs to member n2" in response, response

@@ -20,8 +20,8 @@ STOP_SECONDS = 5.0  # the bound of requests in flight: streams must not use it u
 
 
 async def follow(client: Client, found: list[FeedEvent | Reset], **asked: str) -> None:
-    async for told in client.events(after="0", **asked):  # type: ignore[arg-type]  # filters are not used here
-        found.append(told)
+    async for result in client.events(after="0", **asked):  # type: ignore[arg-type]  # filters are not used here
+        found.append(result)
 
 
 async def feed_of(client: Client) -> list[FeedEvent]:
@@ -33,7 +33,7 @@ async def feed_of(client: Client) -> list[FeedEvent]:
     return items
 
 
-async def wait_until_told(readers: list[list[FeedEvent | Reset]], count: int) -> None:
+async def wait_for_event(readers: list[list[FeedEvent | Reset]], count: int) -> None:
     async with asyncio.timeout(WAIT_SECONDS):
         while not all(len(found) >= count for found in readers):  # noqa: ASYNC110 - what comes, comes over sockets
             await asyncio.sleep(0.02)
@@ -71,15 +71,15 @@ async def test_followed_through_kills(tmp_path: Path) -> None:
                     session = client.session
                     async with Client([url], session=session) as one:
                         wanted = await feed_of(one)
-                    await wait_until_told([found], len(wanted))
+                    await wait_for_event([found], len(wanted))
                     assert found == wanted, f"as {url} tells it"
             booked = [
-                told
-                for told in readers[0]
-                if isinstance(told, FeedEvent) and told.type == "deskraft.booking.confirmed"
+                result
+                for result in readers[0]
+                if isinstance(result, FeedEvent) and result.type == "deskraft.booking.confirmed"
             ]
-            assert len({told.data["booking_id"] for told in booked}) == len(booked) == BOOKINGS
-            assert {told.type for told in readers[2] if isinstance(told, FeedEvent)} <= {
+            assert len({result.data["booking_id"] for result in booked}) == len(booked) == BOOKINGS
+            assert {result.type for result in readers[2] if isinstance(result, FeedEvent)} <= {
                 "deskraft.space.created",
                 "deskraft.seat.state",
             }

@@ -71,9 +71,9 @@ async def test_an_app_works_after_a_restore_under_another_secret(tmp_path: Path)
     )
 
     async def run(*words: str) -> str:
-        status, said = await deskraft(cluster, *words, *config, home=tmp_path)
-        assert status == 0, said
-        return said
+        status, output = await deskraft(cluster, *words, *config, home=tmp_path)
+        assert status == 0, output
+        return output
 
     async with running_cluster(tmp_path) as cluster:
         async with Client(cluster.urls, deadline_seconds=PATIENCE_SECONDS) as client:
@@ -81,9 +81,9 @@ async def test_an_app_works_after_a_restore_under_another_secret(tmp_path: Path)
             key.write_text("\n".join((await run("init")).splitlines()[:3]))
             for url in cluster.urls:
                 await client.reload(url)
-            pieces: list[bytes] = []
-            await client.stream_backup(cluster.urls[0], pieces.append)
-        backup.write_bytes(b"".join(pieces))
+            chunks: list[bytes] = []
+            await client.stream_backup(cluster.urls[0], chunks.append)
+        backup.write_bytes(b"".join(chunks))
         cluster.kill_all()
         shutil.rmtree(tmp_path / "data")
         (tmp_path / "secret").unlink()

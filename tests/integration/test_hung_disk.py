@@ -19,7 +19,7 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProce
 from scripts.tools.cluster.raw import Raw
 from tests.integration.test_archive import metric_reaches
 
-CALLS = "pwritev2,fdatasync,fsync"
+ROUTES = "pwritev2,fdatasync,fsync"
 REPLACED_SECONDS = 3.0
 STOP_SECONDS = 10.0  # what docs/operating/runbook.md promises
 NOTICED_SECONDS = 3.0  # beyond the limit itself: requests in flight are finished first
@@ -27,7 +27,7 @@ NOTICED_SECONDS = 3.0  # beyond the limit itself: requests in flight are finishe
 pytestmark = [pytest.mark.alone, pytest.mark.skipif(bool(missing_tracing()), reason=missing_tracing())]
 
 
-async def _told_to_exit(node: NodeProcess) -> None:
+async def _exit_requested(node: NodeProcess) -> None:
     """The process is over but for the thread that the kernel does not give back, and nobody is let in any more."""
     await node.wait_until_over(3 * STOP_SECONDS)
     for address in (node.api, node.raft):
@@ -43,7 +43,7 @@ async def test_a_member_whose_disk_hangs_is_replaced_and_ends(tmp_path: Path) ->
         ada = await Raw(cluster.session).sign_in(list(cluster), "ada", rng=random.Random(1))
         leader = await cluster.wait_for_leader()
         await asyncio.sleep(REST_AFTER_SECONDS + 0.5)  # so that it sends keepalives
-        async with traced(leader.pid, CALLS, FOR_EVER):
+        async with traced(leader.pid, ROUTES, FOR_EVER):
             began = time.monotonic()  # nobody writes: the leader asks its disk by itself
             other = await cluster.wait_for_leader(not_=leader)
             assert time.monotonic() - began < REPLACED_SECONDS
@@ -51,7 +51,7 @@ async def test_a_member_whose_disk_hangs_is_replaced_and_ends(tmp_path: Path) ->
             await Raw(cluster.session).sign_in(followers, "eve", rng=random.Random(3))
             began = time.monotonic()
             leader.terminate_nowait()
-            await _told_to_exit(leader)
+            await _exit_requested(leader)
             assert time.monotonic() - began < STOP_SECONDS
         await leader.wait_for_exit()
         leader.start()
@@ -59,15 +59,15 @@ async def test_a_member_whose_disk_hangs_is_replaced_and_ends(tmp_path: Path) ->
         assert (await ada.get(other, "/api/v1/bookings")).status == 200
 
         victim = next(node for node in cluster if node not in (leader, other))
-        async with traced(victim.pid, CALLS, FOR_EVER):
+        async with traced(victim.pid, ROUTES, FOR_EVER):
             began = time.monotonic()
             assert await Raw(cluster.session).sign_in([other], "bob", rng=random.Random(2))
-            await _told_to_exit(victim)
+            await _exit_requested(victim)
             assert time.monotonic() - began < SYNC_SECONDS + NOTICED_SECONDS
         assert await victim.wait_for_exit() == 1
-        said = [line for line in victim.last_run() if line.startswith("deskraft node: ")]
-        assert len(said) == 1
-        assert "the disk failed: a call has not returned for 10 s" in said[0]
+        lines = [line for line in victim.last_run() if line.startswith("deskraft node: ")]
+        assert len(lines) == 1
+        assert "the disk failed: a call has not returned for 10 s" in lines[0]
         victim.start()
         await cluster.wait_until_ready()
         await cluster.wait_until_equal()
@@ -89,7 +89,7 @@ async def test_a_member_with_an_archive_stops_without_the_watchdog(tmp_path: Pat
             await cluster.wait_until_ready()
             await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         await metric_reaches(cluster, node, "indexed_rows", 1)
-        async with traced(node.pid, CALLS, FOR_EVER):
+        async with traced(node.pid, ROUTES, FOR_EVER):
             node.terminate_nowait()
-            await _told_to_exit(node)
+            await _exit_requested(node)
         assert await node.wait_for_exit() == 0, node.tail(40)

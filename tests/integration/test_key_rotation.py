@@ -34,9 +34,9 @@ async def test_keys_outlive_the_secret(tmp_path: Path) -> None:
     ):
 
         async def run(words: str) -> Any:
-            code, said = await deskraft(cluster, *words.split(), home=tmp_path)
-            assert code == 0, said
-            return json.loads(said) if "--json" in words else said
+            code, output = await deskraft(cluster, *words.split(), home=tmp_path)
+            assert code == 0, output
+            return json.loads(output) if "--json" in words else output
 
         await cluster.wait_for_version(VERSION)
         await run(f"login {ADMIN_LOGIN}")

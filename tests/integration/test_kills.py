@@ -36,8 +36,8 @@ def _others(cluster: ProcessCluster, node: NodeProcess) -> list[NodeProcess]:
 
 async def metric(raw: Raw, node: NodeProcess, name: str) -> float:
     """One number of GET /metrics."""
-    said = await raw.get(node, "/metrics")
-    (line,) = [line for line in said.body.decode().splitlines() if line.startswith(f"{name} ")]
+    response = await raw.get(node, "/metrics")
+    (line,) = [line for line in response.body.decode().splitlines() if line.startswith(f"{name} ")]
     return float(line.split()[1])
 
 
@@ -112,8 +112,8 @@ async def test_a_member_left_far_behind_installs_a_snapshot(tmp_path: Path) -> N
             nonlocal made
             for _ in range(count):
                 body = slot(f"2038-{1 + made // 392:02}-{1 + made // 14 % 28:02}", 8 + made % 14)
-                said = await ada.settle(where, "/api/v1/bookings", body, f"b{made}", rng=rng)
-                assert said.status == 201, said
+                response = await ada.post_with_retries(where, "/api/v1/bookings", body, f"b{made}", rng=rng)
+                assert response.status == 201, response
                 made += 1
 
         await book(2 * SNAPSHOT_EVERY, nodes)
@@ -131,7 +131,7 @@ async def test_a_member_left_far_behind_installs_a_snapshot(tmp_path: Path) -> N
             behind.start()
             installed = False
             if round_:  # about when it meets the leader: before, during or after the installation
-                await _until_it_says(cluster, behind, "event=started")
+                await _until_it_reports(cluster, behind, "event=started")
                 await asyncio.sleep(rng.uniform(0, 0.4))
                 behind.kill()
                 installed = any("installed the leader's snapshot" in line for line in behind.last_run())
@@ -161,11 +161,11 @@ def _applied_when_opened(node: NodeProcess) -> int:
     )
 
 
-async def _until_it_says(cluster: ProcessCluster, node: NodeProcess, words: str) -> None:
-    async def said() -> bool:
+async def _until_it_reports(cluster: ProcessCluster, node: NodeProcess, words: str) -> None:
+    async def is_reported() -> bool:
         return any(words in line for line in node.last_run())
 
-    await cluster.wait_until(said, 20, f"{node.id} does not say {words}")
+    await cluster.wait_until(is_reported, 20, f"{node.id} does not say {words}")
 
 
 @pytest.mark.nightly  # simulated worlds show it in every run

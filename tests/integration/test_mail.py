@@ -71,7 +71,7 @@ async def test_mails_of_a_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
             ann, bob = await person(cluster, "ann"), await person(cluster, "bob")
             async with ann, bob:
                 await _confirming(ann, server)
-                soon = await _ask_for_a_reminder(ann)
+                soon = await _request_reminder(ann)
                 await _booking(ann, server, cluster)
                 await _waiting_and_an_administrator(ann, bob, server, cluster)
                 await _a_dying_leader(ann, server, cluster)
@@ -107,7 +107,7 @@ def _in(**time: float) -> datetime:
     return at.replace(minute=at.minute - at.minute % 5, second=0, microsecond=0)
 
 
-async def _ask_for_a_reminder(ann: Client) -> Booking:
+async def _request_reminder(ann: Client) -> Booking:
     """Book a slot that begins soon, to be reminded of in five minutes or more."""
     settings = await ann.people.notifications()
     minutes = int(REMINDED_BEFORE.total_seconds()) // 60
@@ -153,9 +153,9 @@ async def _waiting_and_an_administrator(
     async with Client(cluster.urls) as admin:
         await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         await admin.cancel(his.id, reason="Санитарный день")
-    told = await mail(server, "bob@example.com", "Отменено", his.id)
-    assert "Сотрудник отменил вашу бронь." in told.body("plain")
-    assert "Причина: Санитарный день" in told.body("plain")
+    result = await mail(server, "bob@example.com", "Отменено", his.id)
+    assert "Сотрудник отменил вашу бронь." in result.body("plain")
+    assert "Причина: Санитарный день" in result.body("plain")
     assert [each.recipient for each in server.received if his.id in each.body("plain")] == [
         "bob@example.com"
     ] * 2

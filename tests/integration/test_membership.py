@@ -102,7 +102,7 @@ class Operator:
 async def record(cluster: ProcessCluster) -> Cluster:
     """The newest record that a running member shows."""
     seen = await cluster.statuses()
-    return max(seen.values(), key=lambda said: said.configuration_index)
+    return max(seen.values(), key=lambda expected: expected.configuration_index)
 
 
 async def member(cluster: ProcessCluster, node_id: str) -> Member | None:
@@ -116,7 +116,7 @@ async def wait_for_voters(cluster: ProcessCluster, *ids: str) -> None:
     async def agreed() -> bool:
         seen = await cluster.statuses()
         running = [node for node in cluster if node.running]
-        voting = [sorted(each.id for each in said.members if each.voter) for said in seen.values()]
+        voting = [sorted(each.id for each in response.members if each.voter) for response in seen.values()]
         return len(voting) == len(running) and all(each == sorted(ids) for each in voting)
 
     await cluster.wait_until(agreed, MEMBER_SECONDS, f"the voters are not {ids}")
@@ -172,13 +172,13 @@ async def test_a_lost_disk_is_refused_until_it_is_replaced(tmp_path: Path) -> No
             shutil.rmtree(victim.data_dir)
             without_password = {k: v for k, v in victim.environment.items() if k != "DESKRAFT_ADMIN_PASSWORD"}
             for environment in (None, without_password):
-                status, said = await victim.refuses_to_start(environment=environment)
-                assert status == 1, said
-                assert f"the cluster has a different disk registered for {victim.id}" in said
-                assert f"deskraft cluster replace {victim.id}" in said
-                assert said.splitlines()[-1].startswith("deskraft node: the cluster has a different disk "), (
-                    said
-                )
+                status, response = await victim.refuses_to_start(environment=environment)
+                assert status == 1, response
+                assert f"the cluster has a different disk registered for {victim.id}" in response
+                assert f"deskraft cluster replace {victim.id}" in response
+                assert response.splitlines()[-1].startswith(
+                    "deskraft node: the cluster has a different disk "
+                ), response
                 shutil.rmtree(victim.data_dir)
             await load.progress(SOME_ANSWERS)
             assert "with an empty folder" in await operator.done("cluster", "replace", victim.id)
@@ -204,14 +204,14 @@ async def test_a_member_moves_to_other_addresses_under_load(tmp_path: Path) -> N
             await load.progress(SOME_ANSWERS)
             leader = await cluster.wait_for_leader()  # it hands over first
             raft, api = (f"127.0.0.1:{port}" for port in free_ports(2))
-            said = await operator.done("cluster", "move", leader.id, "--raft", raft, "--api", api)
-            assert f"--id {leader.id}" in said
+            response = await operator.done("cluster", "move", leader.id, "--raft", raft, "--api", api)
+            assert f"--id {leader.id}" in response
             assert await leader.wait_for_exit() == 0
             config = tmp_path / "cluster.yml"
             text = config.read_text().replace(leader.raft, raft).replace(leader.api, api)
             config.write_text(text)
-            status, said = await leader.refuses_to_start()
-            assert status == 1 and "start it with an empty folder" in said, said
+            status, response = await leader.refuses_to_start()
+            assert status == 1 and "start it with an empty folder" in response, response
             shutil.rmtree(leader.data_dir)
             leader.raft, leader.api, leader.url = raft, api, f"http://{api}"
             leader.start()
@@ -258,31 +258,33 @@ async def test_a_learner_that_stays_one_serves_everything(tmp_path: Path) -> Non
     async with running_cluster(tmp_path) as cluster:
         operator = await Operator(cluster).log_in()
         learner = await operator.add("n4", "--learner")
-        founders = [node for node in cluster if node is not learner]
+        initial_members = [node for node in cluster if node is not learner]
         async with under_load(cluster, 1, seed_of_run()) as load:
             await load.progress(SOME_ANSWERS)
             raw = load.writers[0].raw
             for hour in range(12, 18):
-                writer, reader = (learner, founders[hour % 3]) if hour % 2 else (founders[hour % 3], learner)
-                said = await raw.post(writer, "/api/v1/bookings", slot("2030-06-01", hour, "W1", "neva"))
-                assert said.status == 201, said
-                seen = await raw.get(reader, f"/api/v1/bookings/{said.body['id']}")
+                writer, reader = (
+                    (learner, initial_members[hour % 3]) if hour % 2 else (initial_members[hour % 3], learner)
+                )
+                response = await raw.post(writer, "/api/v1/bookings", slot("2030-06-01", hour, "W1", "neva"))
+                assert response.status == 201, response
+                seen = await raw.get(reader, f"/api/v1/bookings/{response.body['id']}")
                 assert (seen.status, seen.body["status"]) == (200, "confirmed"), (writer.id, reader.id)
-                load.writers[0].bookings[said.body["id"]] = (
+                load.writers[0].bookings[response.body["id"]] = (
                     "confirmed"  # from now on the load may give it back
                 )
             shown = await member(cluster, "n4")
             assert shown is not None and (shown.voter, bool(shown.incarnation)) == (False, True)
             status = await cluster.status(learner)
             assert status is not None and status.role == "learner"
-            for node in founders[:2]:  # a learner is no part of a majority
+            for node in initial_members[:2]:  # a learner is no part of a majority
                 node.kill()
             answers = [
                 await raw.get(learner, "/history?limit=1"),
-                await raw.get(founders[2], "/history?limit=1"),
+                await raw.get(initial_members[2], "/history?limit=1"),
             ]
             assert [answer.status for answer in answers] == [503, 503]
-            for node in founders[:2]:
+            for node in initial_members[:2]:
                 node.start()
             await cluster.wait_until_ready()
             await load.progress(SOME_ANSWERS)
@@ -300,8 +302,8 @@ async def test_who_was_removed_meanwhile_is_told_when_it_comes_back(tmp_path: Pa
         cluster.exclude(gone)
         await wait_for_voters(cluster, *cluster.nodes)
         for _ in range(2):
-            status, said = await gone.refuses_to_start()
-            assert (status, f"{gone.id} was removed from the cluster" in said) == (0, True), said
+            status, response = await gone.refuses_to_start()
+            assert (status, f"{gone.id} was removed from the cluster" in response) == (0, True), response
         assert await operator.refused("remove", gone.id) == "unknown-member"
         cluster.assert_no_traceback()
 
@@ -336,11 +338,11 @@ async def test_mistakes_of_operators_are_refused(tmp_path: Path) -> None:
         n1 = cluster["n1"]
         raft, api = (f"127.0.0.1:{port}" for port in free_ports(2))
         stranger = JoiningProcess("n4", cluster)
-        status, said = await stranger.refuses_to_start()
+        status, response = await stranger.refuses_to_start()
         assert status == 2
         assert (
             f"the cluster has no member n4: add it first, with deskraft cluster add n4 --raft {stranger.raft}"
-            in said
+            in response
         )
         before = (await record(cluster)).configuration_index
         assert await operator.refused("add", "n1", "--raft", raft, "--api", api) == "member-exists"
@@ -355,8 +357,8 @@ async def test_mistakes_of_operators_are_refused(tmp_path: Path) -> None:
 
         await operator.done("cluster", "add", "n4", "--raft", raft, "--api", api)
         assert await operator.refused("promote", "n4", "--wait", "0") == "not-caught-up"
-        status, said = await stranger.refuses_to_start()
-        assert (status, f"n4 is a member at {raft} (peers) and {api} (API)" in said) == (2, True)
+        status, response = await stranger.refuses_to_start()
+        assert (status, f"n4 is a member at {raft} (peers) and {api} (API)" in response) == (2, True)
         await operator.done("cluster", "remove", "n4")
 
         leader = await cluster.wait_for_leader()
@@ -372,8 +374,10 @@ async def test_mistakes_of_operators_are_refused(tmp_path: Path) -> None:
 
 
 async def _unreachable(cluster: ProcessCluster, leader: NodeProcess, node: NodeProcess) -> bool:
-    said = await cluster.status(leader)
-    return said is not None and any(each.id == node.id and not each.reachable for each in said.members)
+    response = await cluster.status(leader)
+    return response is not None and any(
+        each.id == node.id and not each.reachable for each in response.members
+    )
 
 
 async def test_leadership_and_snapshots_on_demand(tmp_path: Path) -> None:
@@ -385,14 +389,14 @@ async def test_leadership_and_snapshots_on_demand(tmp_path: Path) -> None:
         assert await operator.done("cluster", "transfer", heir.id) == f"{heir.id} leads.\n"
         assert await cluster.wait_for_leader() is heir
         assert await operator.done("cluster", "transfer") != f"{heir.id} leads.\n"
-        said: dict[str, Any] = json.loads(await operator.done("cluster", "snapshot", "--json"))
-        assert [one["node_id"] for one in said["snapshots"]] == ["n1", "n2", "n3"]
-        for one in said["snapshots"]:
+        body: dict[str, Any] = json.loads(await operator.done("cluster", "snapshot", "--json"))
+        assert [one["node_id"] for one in body["snapshots"]] == ["n1", "n2", "n3"]
+        for one in body["snapshots"]:
             assert one["index"] > 0
             assert list(cluster[one["node_id"]].data_dir.glob("snapshot-*.dsk"))
         person = await Raw(cluster.session).sign_in(list(cluster), "somebody", rng=random.Random(1))
         for method, path in (("POST", "/api/v1/cluster/snapshot"), ("DELETE", "/api/v1/cluster/members/n1")):
-            answer = await person.ask(heir, method, path)
+            answer = await person.request(heir, method, path)
             assert (answer.status, answer.code) == (403, "forbidden")
         cluster.assert_no_traceback()
 
@@ -410,8 +414,8 @@ async def test_four_voters_need_three(tmp_path: Path) -> None:
         for node in dead:
             node.kill()
         until = time.monotonic() + 5
-        while (said := await raw.get(leader, "/history")).status != 503:
-            assert time.monotonic() < until, said
+        while (response := await raw.get(leader, "/history")).status != 503:
+            assert time.monotonic() < until, response
             await asyncio.sleep(0.05)
         dead[0].start()
         await cluster.wait_until_ready([dead[0], leader])
@@ -440,11 +444,11 @@ async def test_two_operators_at_once_change_one_after_the_other(tmp_path: Path) 
         async def insist(node: NodeProcess, body: dict[str, str]) -> int:
             give_up_at = time.monotonic() + MEMBER_SECONDS
             while True:
-                said = await admin.post(node, "/api/v1/cluster/members", body)
-                if said.status in (200, 201):
-                    return int(said.body["configuration_index"])
-                assert said.code in ("change-pending", "unavailable"), said
-                assert time.monotonic() < give_up_at, said
+                response = await admin.post(node, "/api/v1/cluster/members", body)
+                if response.status in (200, 201):
+                    return int(response.body["configuration_index"])
+                assert response.code in ("change-pending", "unavailable"), response
+                assert time.monotonic() < give_up_at, response
                 await asyncio.sleep(0.02)
 
         nodes = [cluster["n1"], cluster["n2"], cluster["n3"], cluster["n1"]]

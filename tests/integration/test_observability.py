@@ -95,7 +95,7 @@ async def test_one_id_names_a_request_in_all_logs_and_in_its_trace(tmp_path: Pat
                 await ada.login(ADA["login"], ADA["password"])
                 await ada.me()
             assert await asyncio.gather(*(node.terminate() for node in cluster)) == [0, 0, 0]
-            told = str([lines(node) for node in cluster]) + str(spans)
+            log_lines = str([lines(node) for node in cluster]) + str(spans)
             secrets = (
                 KEY,
                 ADA["password"],
@@ -104,7 +104,7 @@ async def test_one_id_names_a_request_in_all_logs_and_in_its_trace(tmp_path: Pat
                 "eyJhb",
                 (tmp_path / "secret").read_text().split()[-1],
             )
-            assert not [each for each in secrets if each in told]
+            assert not [each for each in secrets if each in log_lines]
             cluster.assert_no_traceback()
 
 

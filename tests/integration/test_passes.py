@@ -17,8 +17,8 @@ async def test_the_last_pass_has_one_winner_and_a_failover_loses_none(tmp_path) 
     async with running_arena(tmp_path) as arena:
         admin, people = arena.admin, arena.people
         required = {"policy": {"passes_required": True}}
-        said = await arena.send(admin, "/api/v1/admin/spaces/hq", required, method="PATCH")
-        assert said.status == 200, said
+        response = await arena.send(admin, "/api/v1/admin/spaces/hq", required, method="PATCH")
+        assert response.status == 200, response
         await arena.send(admin, "/api/v1/admin/groups", {"id": TEAM, "name": TEAM})
         await arena.send(
             admin, f"/api/v1/admin/groups/{TEAM}/members", {"add": [each.user_id for each in people]}
@@ -34,7 +34,9 @@ async def test_the_last_pass_has_one_winner_and_a_failover_loses_none(tmp_path) 
 
         async def settle(person, path, body, delay):
             await asyncio.sleep(delay)
-            arena.note(person, await person.settle(arena.nodes, path, body, new_key(), rng=arena.rng))
+            arena.note(
+                person, await person.post_with_retries(arena.nodes, path, body, new_key(), rng=arena.rng)
+            )
 
         await arena.send(admin, PASSES, one | {"amount": 20})
         leader = await arena.cluster.wait_for_leader()
@@ -58,7 +60,7 @@ async def test_the_last_pass_has_one_winner_and_a_failover_loses_none(tmp_path) 
 
 
 @pytest.mark.parametrize(
-    ("change", "says"),
+    ("change", "expected"),
     [
         ({"spent": 0, "balance": 2, "lots": [{"amount": 2}]}, "paid for other than"),
         ({"granted": 3, "balance": 2, "lots": [{"amount": 2}]}, "were not granted"),
@@ -66,9 +68,9 @@ async def test_the_last_pass_has_one_winner_and_a_failover_loses_none(tmp_path) 
         ({"corrected": -2, "balance": -1, "lots": [{"amount": -1}]}, "are negative"),
     ],
 )
-def test_the_checker_finds_a_planted_fault(change, says) -> None:
+def test_the_checker_finds_a_planted_fault(change, expected) -> None:
     balance = {"granted": 2, "corrected": 0, "spent": 1, "expired": 0, "balance": 1, "lots": [{"amount": 1}]}
     bookings = [{"user_id": "ann", "starts_at": "2026-12-01T10:00:00Z", "status": "confirmed"}]
     assert complaints(balance, bookings, 2, 2) == []
     (found,) = complaints(balance | change, bookings, 2, 2)
-    assert says in found
+    assert expected in found

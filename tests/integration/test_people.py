@@ -42,21 +42,21 @@ class Person:
         self.token = token
         self.retry_after = 0
 
-    async def ask(self, method: str, url: str, body: Any = None, **headers: str) -> tuple[int, str, Any]:
+    async def request(self, method: str, url: str, body: Any = None, **headers: str) -> tuple[int, str, Any]:
         named = {**headers, **({"Authorization": f"Bearer {self.token}"} if self.token else {})}
         async with self._session.request(method, url, json=body, headers=named) as answer:
             self.retry_after = int(answer.headers.get("Retry-After", "0"))
-            told = await answer.json(content_type=None) if await answer.read() else {}
-            code = told.get("type", "").rpartition(":")[2] if answer.status >= 400 else ""
-            return answer.status, code, told
+            payload = await answer.json(content_type=None) if await answer.read() else {}
+            code = payload.get("type", "").rpartition(":")[2] if answer.status >= 400 else ""
+            return answer.status, code, payload
 
     async def log_in(self, url: str, login: str, password: str = PASSWORD) -> tuple[int, str, Any]:
-        status, code, told = await self.ask(
+        status, code, result = await self.request(
             "POST", f"{url}/api/v1/auth/login", {"login": login, "password": password}
         )
         if status == 200:
-            self.token = told["access_token"]
-        return status, code, told
+            self.token = result["access_token"]
+        return status, code, result
 
 
 async def test_a_block_holds_on_every_node_at_once(cluster: ProcessCluster) -> None:
@@ -64,21 +64,21 @@ async def test_a_block_holds_on_every_node_at_once(cluster: ProcessCluster) -> N
     async with aiohttp.ClientSession() as session:
         admin, ann = Person(session), Person(session)
         body = {"login": "annie", "password": PASSWORD}
-        status, _, user = await ann.ask("POST", f"{one}/api/v1/auth/register", body)
+        status, _, user = await ann.request("POST", f"{one}/api/v1/auth/register", body)
         assert status == 201
         assert (await ann.log_in(two, "annie"))[0] == 200
         assert (await admin.log_in(three, ADMIN_LOGIN, ADMIN_PASSWORD))[0] == 200
         acts = f"/api/v1/admin/users/{user['id']}"
         for blocker in (one, two, three):
             assert (await ann.log_in(blocker, "annie"))[0] == 200
-            assert (await ann.ask("GET", f"{blocker}/api/v1/me"))[0] == 200
-            assert (await admin.ask("POST", f"{blocker}{acts}/block"))[0] == 204
+            assert (await ann.request("GET", f"{blocker}/api/v1/me"))[0] == 200
+            assert (await admin.request("POST", f"{blocker}{acts}/block"))[0] == 204
             for node in (one, two, three):  # the very next request, without waiting for any index
-                assert (await ann.ask("GET", f"{node}/api/v1/me"))[:2] == (401, "unauthenticated")
+                assert (await ann.request("GET", f"{node}/api/v1/me"))[:2] == (401, "unauthenticated")
             ann.token = ""
             assert (await ann.log_in(two, "annie"))[:2] == (403, "user-blocked")
-            assert (await admin.ask("POST", f"{blocker}{acts}/unblock"))[0] == 204
-        status, _, page = await admin.ask("GET", f"{two}/api/v1/admin/audit")
+            assert (await admin.request("POST", f"{blocker}{acts}/unblock"))[0] == 204
+        status, _, page = await admin.request("GET", f"{two}/api/v1/admin/audit")
         assert status == 200
         assert [each["what"] for each in page["items"]] == ["user-unblocked", "user-blocked"] * 3
         assert {each["subject"] for each in page["items"]} == {user["id"]}
@@ -93,7 +93,7 @@ async def test_failed_log_ins_outlive_the_leader(cluster: ProcessCluster) -> Non
         leader = await cluster.wait_for_leader()
         others = [node for node in cluster if node is not leader]
         body = {"login": "annie", "password": PASSWORD}
-        assert (await ann.ask("POST", f"{leader.url}/api/v1/auth/register", body))[0] == 201
+        assert (await ann.request("POST", f"{leader.url}/api/v1/auth/register", body))[0] == 201
         status, _, tokens = await ann.log_in(others[0].url, "annie")
         assert status == 200
 
@@ -114,10 +114,10 @@ async def test_failed_log_ins_outlive_the_leader(cluster: ProcessCluster) -> Non
                 code = (await stranger.log_in(node.url, "annie", "wrong one"))[1]
             assert code == "too-many-attempts" or time.monotonic() > delayed_until, (node.node_id, code)
         known = {**body, "device_token": tokens["device_token"]}
-        assert (await ann.ask("POST", f"{others[1].url}/api/v1/auth/login", known))[0] == 200, (
+        assert (await ann.request("POST", f"{others[1].url}/api/v1/auth/login", known))[0] == 200, (
             "her own device"
         )
-        assert (await ann.ask("GET", f"{others[0].url}/api/v1/me"))[0] == 200
+        assert (await ann.request("GET", f"{others[0].url}/api/v1/me"))[0] == 200
 
 
 async def test_the_client_library_knows_people(cluster: ProcessCluster) -> None:

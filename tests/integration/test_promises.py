@@ -19,7 +19,15 @@ import pytest
 import pytest_asyncio
 
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster
-from scripts.tools.cluster.raw import Connection, Raw, Said, one_request, read_answer, request_bytes, slot
+from scripts.tools.cluster.raw import (
+    Connection,
+    Raw,
+    RawResponse,
+    one_request,
+    read_response,
+    request_bytes,
+    slot,
+)
 from scripts.tools.seeds import seed_of_run
 
 ANSWER_SECONDS = 2.5  # the promise; a shared machine may be late in noticing
@@ -52,7 +60,7 @@ def _others(cluster: ProcessCluster, node: NodeProcess) -> list[NodeProcess]:
     return [other for other in cluster if other is not node]
 
 
-def _state_of(page: Said, seat: str, starts_at: str) -> str:
+def _state_of(page: RawResponse, seat: str, starts_at: str) -> str:
     """What an availability page says of one slot."""
     column = [each["starts_at"] for each in page.body["slots"]].index(starts_at)
     (row,) = [each["slots"] for each in page.body["seats"] if each["id"] == seat]
@@ -70,14 +78,14 @@ async def test_one_of_a_hundred_wins(cluster: ProcessCluster, rng: random.Random
         ends = await asyncio.gather(
             *(people[n % 4].post(nodes[n % 3], "/api/v1/bookings", slot(DAY, 10)) for n in range(RACERS))
         )
-        assert Counter(said.status for said in ends) == {201: 1, 409: RACERS - 1}
-        refused = [said for said in ends if said.status == 409]
-        assert {said.code for said in refused} == {"seat-taken"}
-        places = {tuple(sorted(place.items())) for said in refused for place in said.body["alternatives"]}
+        assert Counter(reply.status for reply in ends) == {201: 1, 409: RACERS - 1}
+        refused = [reply for reply in ends if reply.status == 409]
+        assert {reply.code for reply in refused} == {"seat-taken"}
+        places = {tuple(sorted(place.items())) for reply in refused for place in reply.body["alternatives"]}
         assert places
-        latest = max(said.index for said in ends)
-        for said in refused:
-            assert said.body["alternatives"], "each refusal offers something"
+        latest = max(reply.index for reply in ends)
+        for response in refused:
+            assert response.body["alternatives"], "each refusal offers something"
         for number, place in enumerate(map(dict, places)):
             path = f"/api/v1/spaces/{place['space_id']}/availability?date={place['starts_at'][:10]}"
             page = await people[0].get(nodes[number % 3], path, min_index=latest)
@@ -106,16 +114,18 @@ async def test_an_answer_lost_with_the_leader_is_given_by_another_node(
         if delay := rng.choice((0.0, rng.uniform(0, 0.002), rng.uniform(0, 0.005))):
             await asyncio.sleep(delay)
         leader.kill()
-        first = await read_answer(reader)
+        first = await read_response(reader)
         writer.close()
-        again = await ada.settle(_others(cluster, leader), "/api/v1/bookings", body, key, rng=rng)
+        again = await ada.post_with_retries(_others(cluster, leader), "/api/v1/bookings", body, key, rng=rng)
         assert again.status == 201, again
         if first is not None:
             answered += 1
             assert (first.status, first.body) == (201, again.body)
         made.add(again.body["id"])
         other_body = slot(DAY, 8, "A16")
-        reused = await ada.settle(_others(cluster, leader), "/api/v1/bookings", other_body, key, rng=rng)
+        reused = await ada.post_with_retries(
+            _others(cluster, leader), "/api/v1/bookings", other_body, key, rng=rng
+        )
         assert (reused.status, reused.code) == (422, "key-reused")
         leader.start()
         await cluster.wait_until_ready()
@@ -148,10 +158,10 @@ class _Round:
         self.booked = ""
         self.seen: Counter[str] = Counter()
 
-    async def _write(self, path: str, body: Any, key: str, nodes: list[NodeProcess]) -> Said:
-        said = await self.ada.settle(nodes, path, body, f"{key}-{self.hour}", rng=self.rng)
-        assert said.status in {200, 201}, said
-        return said
+    async def _write(self, path: str, body: Any, key: str, nodes: list[NodeProcess]) -> RawResponse:
+        response = await self.ada.post_with_retries(nodes, path, body, f"{key}-{self.hour}", rng=self.rng)
+        assert response.status in {200, 201}, response
+        return response
 
     def _slot(self, seat: str) -> dict[str, Any]:
         return slot(DAY, self.hour, seat)
@@ -161,33 +171,35 @@ class _Round:
         page = f"/api/v1/spaces/hq/availability?date={DAY}"
         return ["/history", f"/api/v1/bookings/{self.cancelled}", f"/api/v1/bookings/{self.booked}", page]
 
-    def _check(self, path: str, said: Said | None) -> None:
+    def _check(self, path: str, response: RawResponse | None) -> None:
         """A read that began after the writes were acknowledged shows them, or is refused, or never answered."""
-        if said is None:
+        if response is None:
             self.seen["silent"] += 1
             return
         stale = "consistency=stale" in path
-        if said.status == 503 and not stale:
+        if response.status == 503 and not stale:
             self.seen["refused"] += 1
             return
-        if stale and said.index < self.index:
+        if stale and response.index < self.index:
             self.seen["old, and says so"] += 1
-            assert said.status in {200, 404}, (path, said)
+            assert response.status in {200, 404}, (path, response)
             return
         self.seen["fresh stale" if stale else "fresh"] += 1
-        assert said.status == 200, (path, said)
-        assert said.index >= self.index, f"{path}: {said.index} is older than the acknowledged {self.index}"
+        assert response.status == 200, (path, response)
+        assert response.index >= self.index, (
+            f"{path}: {response.index} is older than the acknowledged {self.index}"
+        )
         if "/availability" in path:
             instant = f"{DAY}T{self.hour:02}:00:00+03:00"
-            shown = (_state_of(said, "A1", instant), _state_of(said, "A2", instant))
-            assert shown == ("free", "mine"), (path, shown, said.index, self.index)
+            shown = (_state_of(response, "A1", instant), _state_of(response, "A2", instant))
+            assert shown == ("free", "mine"), (path, shown, response.index, self.index)
         elif path.startswith("/history"):
-            statuses = {item["id"]: item["status"] for item in said.body["items"]}
+            statuses = {item["id"]: item["status"] for item in response.body["items"]}
             shown = (statuses.get(self.cancelled, ""), statuses.get(self.booked, ""))
-            assert shown == ("cancelled", "confirmed"), (path, shown, said.index, self.index)
+            assert shown == ("cancelled", "confirmed"), (path, shown, response.index, self.index)
         else:
             expected = "cancelled" if self.cancelled in path else "confirmed"
-            assert said.body["status"] == expected, (path, said, self.index)
+            assert response.body["status"] == expected, (path, response, self.index)
 
     async def run(self) -> list[str]:
         """The ids of bookings that somebody was told of in this round and that must be there for ever."""
@@ -215,16 +227,16 @@ class _Round:
         later = await self._write("/api/v1/bookings", self._slot("A4"), "own", [old, *others])
         if own is not None and own.status != 503:
             assert (own.status, own.body) == (201, later.body), "a key is executed once"
-        told = await read_answer(flying)
+        result = await read_response(flying)
         flying_writer.close()
         flown = await self._write("/api/v1/bookings", self._slot("A3"), "flying", others)
-        if told is not None and told.status != 503:
-            assert (told.status, told.body) == (201, flown.body), "what was confirmed has vanished"
+        if result is not None and result.status != 503:
+            assert (result.status, result.body) == (201, flown.body), "what was confirmed has vanished"
         return [self.booked, flown.body["id"], later.body["id"]]
 
     async def _hammer(
         self, old: NodeProcess, others: list[NodeProcess], ready: list[Connection]
-    ) -> tuple[Said | None, Said | None]:
+    ) -> tuple[RawResponse | None, RawResponse | None]:
         """Questions that wait in the sockets of the stopped node, then more of them while it wakes up.
 
         What it said to a booking of a taken seat, and to one of a free seat.
@@ -252,14 +264,14 @@ class _Round:
                 other.resume()
         for path, task in asked:
             self._check(path, await task)
-        ends = [await read_answer(reader) for reader, _ in ready]
+        ends = [await read_response(reader) for reader, _ in ready]
         for _, writer in ready:
             writer.close()
-        for path, said in zip(reads, ends, strict=False):
-            self._check(path, said)
+        for path, response in zip(reads, ends, strict=False):
+            self._check(path, response)
         return ends[-2], ends[-1]
 
-    async def _read(self, node: NodeProcess, path: str) -> Said | None:
+    async def _read(self, node: NodeProcess, path: str) -> RawResponse | None:
         try:
             return await self.ada.get(node, path)
         except (aiohttp.ClientError, OSError, TimeoutError):
@@ -312,9 +324,13 @@ async def test_reading_ones_own_writes_on_any_node(cluster: ProcessCluster, rng:
         own = await ada.get(here, path + "?consistency=stale")
         assert own.status == 200, "a node that confirmed a write shows it at once"
     for node, query in ((nodes[0], ""), (nodes[1], "?consistency=stale")):
-        said = await ada.get(node, f"/history{query}", min_index=10**9)
-        assert (said.status, said.code, "Retry-After" in said.headers) == (503, "unavailable", True)
-        assert said.seconds < ANSWER_SECONDS + SLACK_SECONDS
+        response = await ada.get(node, f"/history{query}", min_index=10**9)
+        assert (response.status, response.code, "Retry-After" in response.headers) == (
+            503,
+            "unavailable",
+            True,
+        )
+        assert response.seconds < ANSWER_SECONDS + SLACK_SECONDS
 
 
 @pytest.mark.alone
@@ -351,20 +367,22 @@ async def test_without_a_majority_nothing_hangs_and_nothing_lies(
     ]
     for moment in ("at once", "later"):
         ends = await asyncio.gather(
-            *(ada.ask(last, method, path, body, key=key) for method, path, body, key, _ in calls)
+            *(ada.request(last, method, path, body, key=key) for method, path, body, key, _ in calls)
         )
-        for (method, path, _, _, expected), said in zip(calls, ends, strict=True):
-            assert said.status in expected, (moment, method, path, said)
-            assert said.seconds < ANSWER_SECONDS + SLACK_SECONDS, (moment, method, path, said.seconds)
-            if said.status == 503:
+        for (method, path, _, _, expected), response in zip(calls, ends, strict=True):
+            assert response.status in expected, (moment, method, path, response)
+            assert response.seconds < ANSWER_SECONDS + SLACK_SECONDS, (moment, method, path, response.seconds)
+            if response.status == 503:
                 allowed = {"unavailable", "outcome-unknown"} if method == "POST" else {"unavailable"}
-                assert said.code in allowed, (moment, path, said)
-                assert "Retry-After" in said.headers, (moment, path, said)
+                assert response.code in allowed, (moment, path, response)
+                assert "Retry-After" in response.headers, (moment, path, response)
         await cluster.wait_until(knows, 10, "readyz does not notice")
     for node in _others(cluster, last):
         node.start()
     await cluster.wait_until_ready()
-    settled = await ada.settle(list(cluster), "/api/v1/bookings", slot(DAY, 11), "no-majority", rng=rng)
+    settled = await ada.post_with_retries(
+        list(cluster), "/api/v1/bookings", slot(DAY, 11), "no-majority", rng=rng
+    )
     assert settled.status == 201, settled
     await cluster.wait_until_equal()
     hours = Counter(booking["starts_at"] for booking in await ada.all_bookings(last))

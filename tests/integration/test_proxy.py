@@ -127,7 +127,7 @@ async def proxy(
         process.wait()
 
 
-async def ask(
+async def request(
     people: aiohttp.ClientSession, path: str, headers: dict[str, str], body: Any = None
 ) -> aiohttp.ClientResponse:
     """GET, or POST a body. Repeated under one key, as clients do, while there is no leader."""
@@ -155,23 +155,23 @@ async def test_people_behind_a_proxy(tmp_path: Path, name: str) -> None:
         running_cluster(tmp_path, extra=settings) as cluster,
         proxy(name, configuration(name, port, cluster), port, cluster) as people,
     ):
-        async with await ask(people, "/api/v1/auth/register", {}, ACCOUNT) as answer:
+        async with await request(people, "/api/v1/auth/register", {}, ACCOUNT) as answer:
             assert answer.status == 201
             assert "max-age" in answer.headers["Strict-Transport-Security"]
         page = {"Origin": origin, "Deskraft-Page": "1"}
-        async with await ask(people, "/api/v1/auth/browser", page | FORGED, ACCOUNT) as answer:
+        async with await request(people, "/api/v1/auth/browser", page | FORGED, ACCOUNT) as answer:
             assert answer.status == 200
             assert all("; Secure" in each for each in answer.headers.getall("Set-Cookie"))
             token = {"Authorization": f"Bearer {(await answer.json())['access_token']}"}
         logged = [line for node in cluster for line in node.last_run() if "event=log-in " in line]
         assert logged and all(f" address={BROWSER} " in line for line in logged), logged
-        async with await ask(people, "/metrics", {}) as answer:
+        async with await request(people, "/metrics", {}) as answer:
             assert answer.status == 401, "a proxy on the host of a node must not publish its metrics"
 
-        async with await ask(people, "/api/v1/events", token) as stream:
+        async with await request(people, "/api/v1/events", token) as stream:
             assert stream.status == 200
             booking = {"seat": "A1", "date": "2030-12-02", "time": "10:00", "space": "hq"}
-            async with await ask(people, "/book", token, booking) as answer:
+            async with await request(people, "/book", token, booking) as answer:
                 assert answer.status == 201
                 booked = (await answer.json())["id"]
             async with asyncio.timeout(PATIENCE_SECONDS):
@@ -213,10 +213,10 @@ async def test_a_proxy_that_drops_host_is_named_in_the_answer(tmp_path: Path) ->
     async with running_cluster(tmp_path, extra=certificates(tmp_path)) as cluster:
         text = re.sub(r"proxy_set_header .*", "", configuration("nginx", port, cluster))
         async with proxy("nginx", text, port, cluster) as people:
-            async with await ask(people, "/", {}) as answer:
+            async with await request(people, "/", {}) as answer:
                 assert answer.status == 200
             page = {"Origin": f"https://{NAME}:{port}", "Deskraft-Page": "1"}
-            async with await ask(people, "/api/v1/auth/browser", page, ACCOUNT) as answer:
+            async with await request(people, "/api/v1/auth/browser", page, ACCOUNT) as answer:
                 problem = await answer.json()
     assert (problem["status"], problem["type"]) == (403, "urn:deskraft:problem:foreign-page")
     assert "A proxy has to pass on `Host`" in problem["detail"]

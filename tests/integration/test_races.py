@@ -21,7 +21,7 @@ import pytest_asyncio
 from scripts.tools.cluster.arena import Arena, new_key, only, order, place, running_arena
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import SPACES
-from scripts.tools.cluster.raw import Raw, Said, one_request, request_bytes
+from scripts.tools.cluster.raw import Raw, RawResponse, one_request, request_bytes
 
 ROUNDS = 4
 ROUNDS_OF_RULES = 2  # each is several requests long
@@ -81,10 +81,10 @@ async def test_two_confirm_at_once(arena: Arena) -> None:
             *(partial(arena.book, person, want, via=node) for person, node in zip(arena.people, nodes, strict=True))
         )  # fmt: skip
         won = only(answers, 201)
-        for said in answers:
-            if said is not won:
-                assert said.code == "seat-taken"
-                offers = [(each["seat_id"], each["starts_at"]) for each in said.body["alternatives"]]
+        for response in answers:
+            if response is not won:
+                assert response.code == "seat-taken"
+                offers = [(each["seat_id"], each["starts_at"]) for each in response.body["alternatives"]]
                 assert offers and ("A1", want["starts_at"]) not in offers
         assert (await arena.booking(won.body["id"]))["status"] == "confirmed"
         assert await arena.row(day, "A1") == ["free"] * 2 + ["taken"] + ["free"] * 11
@@ -97,8 +97,8 @@ async def test_a_double_click(arena: Arena) -> None:
         day, key, person = arena.fresh_day(), new_key(), arena.rng.choice(arena.people)
         clicks = [partial(arena.book, person, place(day), via=node, key=key) for node in arena.nodes * 2]
         answers = await arena.at_once(*clicks)
-        assert {said.status for said in answers} == {201}
-        assert len({(said.body["id"], said.index) for said in answers}) == 1
+        assert {response.status for response in answers} == {201}
+        assert len({(response.body["id"], response.index) for response in answers}) == 1
         assert await arena.kinds(answers[0].body["id"]) == ["confirmed"]
         assert (await arena.row(day, "A1")).count("taken") == 1
         other = await arena.book(person, place(day, 11), key=key)
@@ -153,8 +153,8 @@ async def test_a_retry_after_the_node_was_killed(arena: Arena) -> None:
         victim.start()
         await arena.cluster.wait_until_ready()
         answers.append(await arena.book(person, want, via=victim, key=key))
-        assert {said.status for said in answers} == {201}
-        assert len({(said.body["id"], said.index) for said in answers}) == 1
+        assert {response.status for response in answers} == {201}
+        assert len({(response.body["id"], response.index) for response in answers}) == 1
         assert (await arena.row(day, "A1")).count("taken") == 1
 
 
@@ -169,11 +169,13 @@ async def test_a_cancellation_against_bookings(arena: Arena) -> None:
             *(partial(arena.book, person, place(day)) for person in others),
         )
         assert (cancelled.status, cancelled.body["status"]) == (200, "cancelled")
-        won = [said for said in answers if said.status == 201]
+        won = [response for response in answers if response.status == 201]
         assert len(won) <= 1
         arena.ends["given back: taken at once" if won else "given back: nobody yet"] += 1
-        assert all(order(said) > order(cancelled) for said in won), "nobody had it before it was given back"
-        assert {said.code for said in answers if said.status != 201} <= {"seat-taken"}
+        assert all(order(response) > order(cancelled) for response in won), (
+            "nobody had it before it was given back"
+        )
+        assert {response.code for response in answers if response.status != 201} <= {"seat-taken"}
         assert await arena.kinds(booking_id) == ["confirmed", "cancelled"]
         assert (await arena.row(day, "A1")).count("taken") == len(won)
         if not won:
@@ -197,13 +199,15 @@ async def test_moves_to_one_free_seat(arena: Arena) -> None:
             )
         )
         won = only(answers, 200)
-        for number, (booking_id, said) in enumerate(zip(ids, answers, strict=True)):
-            seat, kinds = ("A1", ["confirmed", "moved"]) if said is won else (f"A{number + 2}", ["confirmed"])
+        for number, (booking_id, response) in enumerate(zip(ids, answers, strict=True)):
+            seat, kinds = (
+                ("A1", ["confirmed", "moved"]) if response is won else (f"A{number + 2}", ["confirmed"])
+            )
             assert ((await arena.booking(booking_id))["seat_id"], await arena.kinds(booking_id)) == (
                 seat,
                 kinds,
             )
-            assert (await arena.row(day, f"A{number + 2}")).count("taken") == (said is not won)
+            assert (await arena.row(day, f"A{number + 2}")).count("taken") == (response is not won)
         assert (await arena.row(day, "A1")).count("taken") == 1
 
 
@@ -217,7 +221,7 @@ async def test_moves_that_would_swap(arena: Arena) -> None:
             partial(arena.send, one, f"/api/v1/bookings/{ids[0]}/move", {"seat_id": "A2"}),
             partial(arena.send, other, f"/api/v1/bookings/{ids[1]}/move", {"seat_id": "A1"}),
         )
-        assert [said.code for said in answers] == ["seat-taken"] * 2
+        assert [response.code for response in answers] == ["seat-taken"] * 2
         assert [(await arena.booking(each))["seat_id"] for each in ids] == ["A1", "A2"]
         ids.append(await arena.booked(third, place(day, seat="A3")))
         left, followed = await arena.at_once(
@@ -246,8 +250,8 @@ async def test_baskets_in_crossing_orders(arena: Arena) -> None:
         won = only(answers, 201)
         pair = seats[answers.index(won)]
         assert [each["seat_id"] for each in won.body["items"]] == list(pair)
-        for said in answers:
-            assert said is won or "seat-taken" in [each["code"] for each in said.body["items"]]
+        for response in answers:
+            assert response is won or "seat-taken" in [each["code"] for each in response.body["items"]]
         for seat in ("A1", "A2", "A3"):
             assert (await arena.row(day, seat)).count("taken") == (seat in pair)
 
@@ -301,7 +305,7 @@ async def test_a_promotion_against_snipers(arena: Arena) -> None:
         shots.insert(at, partial(arena.send, owner, f"/api/v1/bookings/{booking_id}/cancel", {}))
         answers = await arena.at_once(*shots)
         assert answers.pop(at).status == 200
-        assert {said.code for said in answers} == {"seat-taken"}, "nobody is quicker than the line"
+        assert {response.code for response in answers} == {"seat-taken"}, "nobody is quicker than the line"
         (got,) = await arena.waits(first, day)
         assert got["status"] == "promoted"
         arena.acknowledged[first.user_id][got["booking_id"]] = "confirmed"
@@ -323,10 +327,12 @@ async def test_a_quota_from_two_devices(arena: Arena) -> None:
     neva = "/api/v1/admin/spaces/neva"
     person = arena.people[0]
     credentials = {"login": "person0", "password": "a long pass phrase"}
-    second = await person.settle(arena.nodes, "/api/v1/auth/login", credentials, new_key(), rng=arena.rng)
+    second = await person.post_with_retries(
+        arena.nodes, "/api/v1/auth/login", credentials, new_key(), rng=arena.rng
+    )
     devices = [person, Raw(arena.cluster.session, second.body["access_token"], person.user_id)]
-    said = await arena.send(arena.admin, neva, {"policy": {"live_bookings": 1}}, method="PATCH")
-    assert said.status == 200
+    response = await arena.send(arena.admin, neva, {"policy": {"live_bookings": 1}}, method="PATCH")
+    assert response.status == 200
     for _ in range(ROUNDS):
         day = arena.fresh_day()
         first, other, _ = arena.shuffled_nodes()
@@ -335,17 +341,17 @@ async def test_a_quota_from_two_devices(arena: Arena) -> None:
             partial(arena.book, devices[1], place(day, 12, "W2", "neva"), via=other),
         )
         won = only(answers, 201)
-        assert {said.code for said in answers if said is not won} == {"too-many-live"}
+        assert {reply.code for reply in answers if reply is not won} == {"too-many-live"}
         taken = [(await arena.row(day, seat, "neva")).count("taken") for seat in ("W1", "W2")]
         assert sorted(taken) == [0, 1]
         assert (await arena.send(person, f"/api/v1/bookings/{won.body['id']}/cancel", {})).status == 200
-    said = await arena.send(arena.admin, neva, {"policy": {"live_bookings": 0}}, method="PATCH")
-    assert said.status == 200
+    response = await arena.send(arena.admin, neva, {"policy": {"live_bookings": 0}}, method="PATCH")
+    assert response.status == 200
 
 
 async def _insist(
     arena: Arena, path: str, body: dict[str, Any], method: str, named: dict[str, Any]
-) -> tuple[Said, set[str]]:
+) -> tuple[RawResponse, set[str]]:
     """Carry out a change that cancels what it touches, naming the list of the moment each time; and the list that it went by."""
     while True:
         agreed = body | {
@@ -353,10 +359,10 @@ async def _insist(
             "if_affected": "cancel",
             "reason": "a pipe has burst",
         }
-        said = await arena.send(arena.admin, path, agreed, method=method)
-        if said.code != "affected-changed":
-            return said, {each["id"] for each in named["bookings"]}
-        named = said.body["affected"]
+        response = await arena.send(arena.admin, path, agreed, method=method)
+        if response.code != "affected-changed":
+            return response, {each["id"] for each in named["bookings"]}
+        named = response.body["affected"]
 
 
 async def _against_bookings(
@@ -371,10 +377,10 @@ async def _against_bookings(
     assert [each["id"] for each in looked.body["bookings"]] == [early]
     agreed: set[str] = set()
 
-    async def insist() -> Said:
-        said, named = await _insist(arena, path, body, method, looked.body)
+    async def insist() -> RawResponse:
+        response, named = await _insist(arena, path, body, method, looked.body)
         agreed.update(named)
-        return said
+        return response
 
     done, *answers = await arena.at_once(
         insist,
@@ -385,11 +391,11 @@ async def _against_bookings(
         spread_seconds=SPREAD_SECONDS,
     )
     assert done.status == 200, done
-    got = [said for said in answers if said.status == 201]
-    assert all(order(said) < order(done) for said in got)
-    assert {said.code for said in answers if said.status != 201} <= {refusal}
+    got = [response for response in answers if response.status == 201]
+    assert all(order(response) < order(done) for response in got)
+    assert {response.code for response in answers if response.status != 201} <= {refusal}
     arena.ends[f"{refusal}: {len(got)} got in"] += 1
-    assert agreed == {early, *(said.body["id"] for said in got)}, (
+    assert agreed == {early, *(response.body["id"] for response in got)}, (
         "nothing was cancelled that nobody had looked at"
     )
     assert done.body["affected"] == done.body["cancelled"] == len(agreed)
@@ -437,12 +443,12 @@ async def test_a_block_against_the_bookings_of_the_blocked(arena: Arena) -> None
         )
         blocked, *booked = answers
         assert blocked.status == 204
-        assert {said.status for said in booked} <= {201, 401}
-        got = [said for said in booked if said.status == 201]
-        assert all(said.index <= blocked.index for said in got)
+        assert {response.status for response in booked} <= {201, 401}
+        got = [response for response in booked if response.status == 201]
+        assert all(response.index <= blocked.index for response in got)
         arena.ends[f"blocked: {len(got)} got in"] += 1
         taken = [(await arena.row(day, f"A{number + 1}")).count("taken") for number in range(6)]
-        assert taken == [int(said.status == 201) for said in booked]
+        assert taken == [int(response.status == 201) for response in booked]
         for node in arena.nodes:
             assert (await arena.book(stranger, place(day, 11), via=node)).status == 401
         assert (await arena.send(arena.admin, f"{act}/unblock")).status == 204
@@ -473,7 +479,7 @@ async def test_check_in_against_release(arena: Arena, clock: Clock) -> None:
         lines = [
             await arena.send(waiter, "/api/v1/waitlist", _gate(seat, start + SLOT)) for _, _, seat in held
         ]
-        assert {said.body["status"] for said in lines} == {"waiting"}
+        assert {reply.body["status"] for reply in lines} == {"waiting"}
         clock.jump_to(start + GRACE - timedelta(seconds=BEFORE_THE_END_SECONDS))
         await arena.cluster.wait_until_ready()
         around = [arena.rng.uniform(-1, 1) * AROUND_THE_END_SECONDS for _ in held[2:]]
@@ -483,10 +489,10 @@ async def test_check_in_against_release(arena: Arena, clock: Clock) -> None:
             *(_check_in(arena, clock, each, moment) for each, moment in zip(held, moments, strict=True))
         )
         assert (answers[0].status, answers[-1].code) == (200, "booking-cancelled")
-        for (booking_id, owner, _), line, said in zip(held, lines, answers, strict=True):
-            came = said.status == 200
+        for (booking_id, owner, _), line, response in zip(held, lines, answers, strict=True):
+            came = response.status == 200
             arena.ends["checked in" if came else "released"] += 1
-            assert came or (said.status, said.code) == (409, "booking-cancelled")
+            assert came or (response.status, response.code) == (409, "booking-cancelled")
             status, kind = ("confirmed", "checked-in") if came else ("released", "released")
             assert ((await arena.booking(booking_id))["status"], await arena.kinds(booking_id)) == (
                 status,
@@ -507,7 +513,7 @@ def _gate(seat: str, start: datetime, slots: int = 1) -> dict[str, Any]:
     return {"space_id": "gate", "seat_id": seat, "starts_at": start.isoformat(), "slots": slots}
 
 
-async def _check_in(arena: Arena, clock: Clock, held: tuple[str, Raw, str], moment: datetime) -> Said:
+async def _check_in(arena: Arena, clock: Clock, held: tuple[str, Raw, str], moment: datetime) -> RawResponse:
     booking_id, owner, _ = held
     node = arena.rng.choice(arena.nodes)
     await asyncio.sleep(max(0.0, (moment - clock.now()).total_seconds()))

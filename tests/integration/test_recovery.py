@@ -40,35 +40,37 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
         recover = [
             "cluster", "recover", "--config", str(tmp_path / "cluster.yml"), "--from", str(survivor.data_dir),
         ]  # fmt: skip
-        code, said = await deskraft(cluster, *recover, "--yes", home=home)
-        assert code == 1 and "in use by a running member" in said and len(said.splitlines()) == 1, said
+        code, output = await deskraft(cluster, *recover, "--yes", home=home)
+        assert code == 1 and "in use by a running member" in output and len(output.splitlines()) == 1, output
         survivor.kill()
-        code, said = await deskraft(cluster, *recover, "--yes", home=home)
+        code, output = await deskraft(cluster, *recover, "--yes", home=home)
         assert (
-            code == 1 and "the cluster test is still running: n2 at" in said and len(said.splitlines()) == 1
-        ), said
+            code == 1
+            and "the cluster test is still running: n2 at" in output
+            and len(output.splitlines()) == 1
+        ), output
 
         for node in lost:
             node.kill()
         both = [*recover, "--from", str(lost[0].data_dir)]
-        code, said = await deskraft(cluster, *both, "--yes", home=home)
-        assert code == 1 and "nothing is lost: n1 and n2 are a majority" in said, said
+        code, output = await deskraft(cluster, *both, "--yes", home=home)
+        assert code == 1 and "nothing is lost: n1 and n2 are a majority" in output, output
         shutil.move(lost[0].data_dir, tmp_path / "found-later")
         shutil.rmtree(lost[1].data_dir)
 
-        code, said = await deskraft(cluster, *recover, home=home)  # looks, and changes nothing
+        code, output = await deskraft(cluster, *recover, home=home)  # looks, and changes nothing
         assert (
             code == 1
-            and f"ends with entry {index} " in said
-            and "LOST: any later writes that n2 and n3" in said
-        ), said
-        assert "ENDED: all sessions, access tokens" in said and "invitations" in said, said
+            and f"ends with entry {index} " in output
+            and "LOST: any later writes that n2 and n3" in output
+        ), output
+        assert "ENDED: all sessions, access tokens" in output and "invitations" in output, output
         assert [folder.name for folder in (tmp_path / "data").iterdir()] == ["n1"]
-        code, said = await deskraft(cluster, *recover, "--yes", "--json", home=home)
-        assert code == 0, said
-        told = json.loads(said)
-        assert (told["survivor"], told["index"], told["lost_members"]) == ("n1", index, ["n2", "n3"])
-        assert list(told["kept"]) == [str(survivor.data_dir)]
+        code, output = await deskraft(cluster, *recover, "--yes", "--json", home=home)
+        assert code == 0, output
+        body = json.loads(output)
+        assert (body["survivor"], body["index"], body["lost_members"]) == ("n1", index, ["n2", "n3"])
+        assert list(body["kept"]) == [str(survivor.data_dir)]
 
         for node in cluster:
             node.start()
@@ -98,7 +100,9 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
 
         async def refused() -> bool:
             seen = await cluster.statuses(rest)
-            heard = [m for said in seen.values() for m in said.members if m.id == "n2" and m.reachable]
+            heard = [
+                m for response in seen.values() for m in response.members if m.id == "n2" and m.reachable
+            ]
             return not dead.alive or (
                 len(seen) == 2 and not heard and "its cluster id differs" in dead.tail(200)
             )

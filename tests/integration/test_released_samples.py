@@ -63,8 +63,8 @@ def node_command(tmp_path_factory):
 
 @pytest.mark.parametrize("module", ["client.sync", "deskraft.client.sinks"])
 async def test_a_deprecated_import_warns_its_importer(node_command, module):
-    status, said = await ended([node_command[0], "-I", "-c", f"import {module}"], {}, WAIT_SECONDS)
-    assert status == 0 and said.startswith("<string>:1: DeprecationWarning"), said
+    status, response = await ended([node_command[0], "-I", "-c", f"import {module}"], {}, WAIT_SECONDS)
+    assert status == 0 and response.startswith("<string>:1: DeprecationWarning"), response
 
 
 @pytest.mark.timeout(600)

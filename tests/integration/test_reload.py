@@ -30,11 +30,11 @@ async def reloaded_by_signal(cluster: ProcessCluster, changed: str) -> None:
     for node in cluster:
         kill(node.pid, signal.SIGHUP)
 
-    async def told() -> bool:
+    async def is_reported() -> bool:
         texts = {node.id: node.log.read_text(encoding="utf-8") for node in cluster}
         return all(text.count("event=reloaded") > before[node_id] for node_id, text in texts.items())
 
-    await cluster.wait_until(told, LEADER_SECONDS, "not every node reads its files again")
+    await cluster.wait_until(is_reported, LEADER_SECONDS, "not every node reads its files again")
     for node in cluster:
         (last,) = [line for line in node.last_run() if "event=reloaded" in line][-1:]
         assert f"changed={changed} " in last, last
@@ -77,12 +77,12 @@ async def test_settings_are_taken_up_or_named(tmp_path: Path) -> None:
         async def line_of(path: str) -> str:
             """What the access log says of a request that a proxy passes on."""
 
-            async def told() -> bool:
+            async def is_reported() -> bool:
                 async with cluster.session.get(node.url + path, headers=BEHIND_A_PROXY) as answer:
                     assert answer.status == 200
                 return any(f"route={path} " in line for line in node.last_run())
 
-            await cluster.wait_until(told, LEADER_SECONDS, "the access log is silent")
+            await cluster.wait_until(is_reported, LEADER_SECONDS, "the access log is silent")
             return next(line for line in reversed(node.last_run()) if f"route={path} " in line)
 
         async with Client(node.url) as admin:

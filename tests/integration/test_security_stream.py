@@ -17,7 +17,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.admin.security_log import verify
 from deskraft.client.errors import Refused
 from deskraft.node.config.delivery import NatsTls, Syslog, take_outbox
-from deskraft.node.config.yaml_source import Mistake, Section
+from deskraft.node.config.yaml_source import ConfigValueError, Section
 from deskraft.node.delivery.transports import Delivered, Retry
 from deskraft.node.delivery.transports.syslog import SyslogTransport
 from deskraft.statemachine.versions import VERSION
@@ -39,7 +39,7 @@ needs_rsyslog = pytest.mark.skipif(not shutil.which("rsyslogd"), reason="apt-get
 
 @pytest.mark.parametrize("server", ["udp://host", "tcp://host:0", "tcp://a..b", "tls://host:99999", "host"])
 def test_a_wrong_server_is_named(server: str) -> None:
-    with pytest.raises(Mistake, match=r"syslog\.server"):
+    with pytest.raises(ConfigValueError, match=r"syslog\.server"):
         take_outbox(Section("", {"syslog": {"server": server}}), Path())
 
 

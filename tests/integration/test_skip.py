@@ -59,9 +59,9 @@ async def stopped(cluster):
         return sum(node.alive for node in cluster) <= 1
 
     await cluster.wait_until(majority_stopped, 60, "the nodes go on")
-    said = "\n".join(line for node in cluster if not node.alive for line in node.last_run())
+    text = "\n".join(line for node in cluster if not node.alive for line in node.last_run())
     cluster.kill_all()
-    return said
+    return text
 
 
 @pytest.mark.parametrize(
@@ -87,22 +87,22 @@ async def test_the_cluster_gets_past_a_failing_command(tmp_path, defect, release
         await ada.login("ada-lovelace", "a long pass phrase")
         token = (await ada.people.make_token("script", ["bookings:read"])).token
         poison = asyncio.create_task(ada.book("hq", "A13", start, key="poison"))
-        said = await stopped(cluster)
+        output = await stopped(cluster)
         poison.cancel()
         await asyncio.gather(poison, return_exceptions=True)
         if released:
             for node in cluster:
                 node.program = (*program, "node")
                 node.start()
-            said = await stopped(cluster)
-        (position,) = set(re.findall(r"deskraft cluster recover .* --skip (\d+\.\d+)", said))
-        assert f"entry {position} (the command BookSeat of user " in said
-        assert "its disk" not in said
+            output = await stopped(cluster)
+        (position,) = set(re.findall(r"deskraft cluster recover .* --skip (\d+\.\d+)", output))
+        assert f"entry {position} (the command BookSeat of user " in output
+        assert "its disk" not in output
 
         recover = [*program, "cluster", "recover", "--config", str(tmp_path / "cluster.yml")]
         recover += ["--from", str(tmp_path / "data"), "--skip", position, "--yes"]
-        code, said = await ended(recover, os.environ, 90)
-        assert code == 0 and f"SKIPPED: entry {position} " in said and "LOST" not in said, said
+        code, output = await ended(recover, os.environ, 90)
+        assert code == 0 and f"SKIPPED: entry {position} " in output and "LOST" not in output, output
 
         for node in cluster:
             node.start()

@@ -60,7 +60,7 @@ def cluster_with(folder: Path, issuer: str) -> AbstractAsyncContextManager[Proce
 @asynccontextmanager
 async def serving(cluster: ProcessCluster, issuer: str, *command: str) -> AsyncIterator[None]:
     async def is_reached() -> bool:
-        answer = await Visitor(cluster.urls[0]).ask("GET", f"{OIDC}/corp/start")
+        answer = await Visitor(cluster.urls[0]).request("GET", f"{OIDC}/corp/start")
         return answer.headers.get("Location", "").startswith(issuer)
 
     process = await asyncio.create_subprocess_exec(*command, preexec_fn=die_with_parent)
@@ -84,7 +84,7 @@ async def logged_in(
             return False
         result = await visitor.finish(URL(await at_provider(visitor, request)).relative())
         assert result in ("ok", "unavailable", "provider-unavailable")
-        answer = await visitor.ask("POST", "/api/v1/auth/browser/token", json={})
+        answer = await visitor.request("POST", "/api/v1/auth/browser/token", json={})
         return answer.status == 200 and (await answer.json())["user"]["login"] == "ada"
 
     await cluster.wait_until(is_in, PATIENCE_SECONDS, "nobody is logged in")
@@ -96,7 +96,7 @@ async def test_a_flow_ends_on_another_node_after_a_rotation_and_a_failover(tmp_p
     issuer = f"http://127.0.0.1:{port}"
 
     async def at_provider(visitor: Visitor, request: str) -> str:
-        return (await visitor.ask("POST", request, data={"sub": "ada"})).headers["Location"]
+        return (await visitor.request("POST", request, data={"sub": "ada"})).headers["Location"]
 
     async with (
         cluster_with(tmp_path, issuer) as cluster,
@@ -132,9 +132,9 @@ async def test_the_certified_provider_logs_in_and_out(tmp_path: Path) -> None:
 
     async def at_provider(visitor: Visitor, url: str) -> str:
         while url.startswith(issuer):
-            answer = await visitor.ask("GET", url)
+            answer = await visitor.request("GET", url)
             if answer.status == 200:
-                answer = await visitor.ask(
+                answer = await visitor.request(
                     "POST", url, data=await hidden(answer) | {"login": "s-1", "password": "x"}
                 )
             url = str(URL(issuer).join(URL(answer.headers["Location"])))
@@ -145,8 +145,8 @@ async def test_the_certified_provider_logs_in_and_out(tmp_path: Path) -> None:
         serving(cluster, issuer, program, str(script), issuer, f"{cluster.urls[0]}{OIDC}/corp", SECRET),
     ):
         visitor = await logged_in(cluster, cluster.urls[0], cluster.urls[1], at_provider)
-        form = await hidden(await visitor.ask("GET", f"{issuer}/session/end"))
-        await visitor.ask("POST", f"{issuer}/session/end/confirm", data=form | {"logout": "yes"})
+        form = await hidden(await visitor.request("GET", f"{issuer}/session/end"))
+        await visitor.request("POST", f"{issuer}/session/end/confirm", data=form | {"logout": "yes"})
         assert not await visitor.me()
 
 

@@ -55,17 +55,17 @@ class Operator:
     async def reload(self, node: NodeProcess) -> str:
         """What a node says when it has read the file again."""
 
-        def told() -> list[str]:
+        def read_reported() -> list[str]:
             return [line for line in node.last_run() if "event=reload" in line]
 
-        before = len(told())
+        before = len(read_reported())
         kill(node.pid, signal.SIGHUP)
 
         async def more() -> bool:
-            return len(told()) > before
+            return len(read_reported()) > before
 
         await self.cluster.wait_until(more, LEADER_SECONDS, f"{node.id} does not read its file again")
-        return told()[-1]
+        return read_reported()[-1]
 
     async def restart(self, node: NodeProcess) -> None:
         """As an operator does: the next one when this one is ready."""
@@ -137,10 +137,10 @@ async def who_has_no_certificate_stays_outside(operator: Operator, node: NodePro
     operator.write("accept", None)
     node.start()
 
-    async def told() -> bool:
+    async def is_reported() -> bool:
         return any("closed our handshake" in line for line in node.last_run())
 
-    await operator.cluster.wait_until(told, LEADER_SECONDS, f"{node.id} does not notice")
+    await operator.cluster.wait_until(is_reported, LEADER_SECONDS, f"{node.id} does not notice")
     seen = await operator.cluster.status(node)
     assert seen is not None and seen.leader_id is None
     operator.write("accept", "require")
@@ -152,14 +152,14 @@ async def the_log_requires_it_until_the_operator_goes_back(operator: Operator) -
     """A member that starts with an old file still refuses clear text. A reload from `require` to `accept` lifts it."""
     cluster = operator.cluster
 
-    async def all_say(value: int) -> bool:
+    async def all_report(value: int) -> bool:
         for node in cluster:
             async with cluster.session.get(f"{node.url}/metrics") as answer:
                 if f"deskraft_peer_tls_required {value}" not in await answer.text():
                     return False
         return True
 
-    await cluster.wait_until(lambda: all_say(1), LEADER_SECONDS, "the log does not require TLS")
+    await cluster.wait_until(lambda: all_report(1), LEADER_SECONDS, "the log does not require TLS")
     operator.write("accept", "accept")
     await operator.restart(stale := cluster["n2"])
 
@@ -174,7 +174,7 @@ async def the_log_requires_it_until_the_operator_goes_back(operator: Operator) -
     operator.write("accept", "accept")
     for node in cluster:
         await operator.reload(node)
-    await cluster.wait_until(lambda: all_say(0), LEADER_SECONDS, "there is no way back")
+    await cluster.wait_until(lambda: all_report(0), LEADER_SECONDS, "there is no way back")
     await all_require_it(operator)
 
 

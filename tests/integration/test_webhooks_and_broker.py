@@ -1,6 +1,6 @@
 """A real cluster tells a webhook receiver and a real nats-server what happens, while both fail in every way and a leader dies.
 
-At the end the feed is the judge: what was received is what was committed, verified by the reference library; in the broker once each.
+At the end the feed is the checker: what was received is what was committed, verified by the reference library; in the broker once each.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from deskraft.client.errors import Refused
 from deskraft.client.events import FeedEvent
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
 from scripts.tools.servers.nats_server import NatsServer, nats_server
-from scripts.tools.servers.receiver import Behaviour, Received, Receiver, answering, hang, receiving
+from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, receiving, responding
 
-TOLD_SECONDS = 60.0  # a retry comes after 6 s at most, the second one after 18
+NOTICE_SECONDS = 60.0  # a retry comes after 6 s at most, the second one after 18
 SOON_SECONDS = 30.0
 POLL_SECONDS = 0.1
 STARTS = datetime.now(UTC).replace(minute=0, second=0, microsecond=0) + timedelta(days=2)
@@ -89,7 +89,7 @@ class Sickly:
         self._ways = list(ways)
 
     async def __call__(self, request: web.Request) -> web.StreamResponse:
-        return await (self._ways.pop(0) if self._ways else answering(204))(request)
+        return await (self._ways.pop(0) if self._ways else responding(204))(request)
 
 
 async def cut(request: web.Request) -> web.StreamResponse:
@@ -99,14 +99,14 @@ async def cut(request: web.Request) -> web.StreamResponse:
     return web.Response()
 
 
-async def about(receiver: Receiver, ids: list[str], seconds: float = TOLD_SECONDS) -> None:
+async def about(receiver: Receiver, ids: list[str], seconds: float = NOTICE_SECONDS) -> None:
     """Wait until the receiver has been told of these bookings."""
 
-    def told() -> bool:
+    def is_reported() -> bool:
         seen = b"\n".join(each.body for each in receiver.received)
         return all(booking_id.encode() in seen for booking_id in ids)
 
-    await receiver.until(told, seconds)
+    await receiver.until(is_reported, seconds)
 
 
 @pytest.mark.timeout(300)
@@ -120,12 +120,12 @@ async def test_the_world_is_told_everything_once(tmp_path: Path) -> None:
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             all_hook, neva_hook = await _create(admin, everything, neva)
             booker = Booker(admin)
-            await _bad_ways_of_answering(booker, admin, everything, all_hook)
+            await _bad_responses(booker, admin, everything, all_hook)
             await _away_and_back(booker, everything, broker, cluster)
             secrets = await _two_secrets(booker, admin, everything, all_hook)
             await _gone_and_resumed(booker, admin, everything, all_hook)
             await about(neva, await booker.book(4, "neva", "W1"))
-            await _judge(admin, broker, (everything, all_hook, secrets), (neva, neva_hook))
+            await _check(admin, broker, (everything, all_hook, secrets), (neva, neva_hook))
             cluster.assert_no_traceback()
 
 
@@ -138,17 +138,17 @@ async def _create(
         assert refused.value.code == "invalid-body"
     all_hook = await admin.webhooks.create(everything.url)
     neva_hook = await admin.webhooks.create(neva.url, types=["deskraft.booking"], space_ids=["neva"])
-    told = await admin.webhooks.test(neva_hook.id)
-    assert told.delivered, told
+    result = await admin.webhooks.test(neva_hook.id)
+    assert result.delivered, result
     assert neva.received.pop().verify(neva_hook.secret)["type"] == "deskraft.webhook.test"
     return all_hook, neva_hook
 
 
-async def _bad_ways_of_answering(booker: Booker, admin: Client, receiver: Receiver, hook: Webhook) -> None:
+async def _bad_responses(booker: Booker, admin: Client, receiver: Receiver, hook: Webhook) -> None:
     """Fails, hangs, redirects, cuts off: each costs that event a retry and holds up no other subject; no booking waits for it."""
     await about(receiver, await booker.book(1))
     receiver.behave = Sickly(
-        answering(500), hang, answering(302, Location="/elsewhere"), cut, answering(400, Retry_After="1")
+        responding(500), hang, responding(302, Location="/elsewhere"), cut, responding(400, Retry_After="1")
     )
     await about(receiver, await booker.book(10))
 
@@ -156,7 +156,7 @@ async def _bad_ways_of_answering(booker: Booker, admin: Client, receiver: Receiv
         found = await admin.webhooks.get(hook.id)
         return found.waiting == 0 and found.troubled_since is None
 
-    await until(healed, "what failed was tried again", TOLD_SECONDS)
+    await until(healed, "what failed was tried again", NOTICE_SECONDS)
     assert {each.path for each in receiver.received} == {"/hook"}, "a redirect is not followed"
     assert (await admin.webhooks.get(hook.id)).dead_letters == 0
 
@@ -166,7 +166,7 @@ async def _away_and_back(
 ) -> None:
     """Neither the broker nor the receiver is there, and the leader dies meanwhile."""
     broker.stop(signal.SIGKILL)
-    receiver.behave = answering(503)
+    receiver.behave = responding(503)
     ids = await booker.book(6)
     leader = await cluster.wait_for_leader()
     leader.kill()
@@ -195,7 +195,7 @@ async def _two_secrets(
 
 async def _gone_and_resumed(booker: Booker, admin: Client, receiver: Receiver, hook: Webhook) -> None:
     """410 disables it; an administrator resumes it, and it goes on where it stopped."""
-    receiver.behave = answering(410)
+    receiver.behave = responding(410)
     ids = await booker.book(2)
 
     async def disabled() -> bool:
@@ -207,7 +207,7 @@ async def _gone_and_resumed(booker: Booker, admin: Client, receiver: Receiver, h
     seen = b"\n".join(each.body for each in receiver.received)
     assert not any(booking_id.encode() in seen for booking_id in later), "nothing is sent to one who is gone"
     assert (await admin.webhooks.get(hook.id)).why == "answered 410 Gone"
-    assert [letter.id async for letter in admin.sinks.letters(hook.id)] == []
+    assert [email.id async for email in admin.sinks.letters(hook.id)] == []
     assert (await admin.sinks.replay(hook.id), await admin.sinks.drop(hook.id, ["1.0"])) == (0, 0)
     assert (await admin.sinks.resume(hook.id)).state == "active"
     assert (await admin.sinks.pause(hook.id)).state == "paused"
@@ -216,29 +216,29 @@ async def _gone_and_resumed(booker: Booker, admin: Client, receiver: Receiver, h
     await about(receiver, ids + later)
 
 
-async def _judge(
+async def _check(
     admin: Client,
     broker: NatsServer,
-    all_told: tuple[Receiver, Webhook, tuple[str, str]],
-    neva_told: tuple[Receiver, WebhookWithSecret],
+    all_reported: tuple[Receiver, Webhook, tuple[str, str]],
+    neva_notified: tuple[Receiver, WebhookWithSecret],
 ) -> None:
     """What came is what the feed has, no more and no less, in order for each subject."""
     feed = await feed_of(admin)
-    everything, all_hook, secrets = all_told
+    everything, all_hook, secrets = all_reported
     since = place_of(all_hook.told_through)
     wanted = [event for event in feed if place_of(event.id) > since]
     await everything.until(
-        lambda: {event.id for event in wanted} <= {each.id for each in everything.received}, TOLD_SECONDS
+        lambda: {event.id for event in wanted} <= {each.id for each in everything.received}, NOTICE_SECONDS
     )
     _compare(everything.received, wanted, secrets)
-    neva, neva_hook = neva_told
+    neva, neva_hook = neva_notified
     bookings = [
         event
         for event in wanted
         if event.type.startswith("deskraft.booking.") and event.data.get("space_id") == "neva"
     ]
     assert len(bookings) == 6
-    await neva.until(lambda: len({each.id for each in neva.received}) >= len(bookings), TOLD_SECONDS)
+    await neva.until(lambda: len({each.id for each in neva.received}) >= len(bookings), NOTICE_SECONDS)
     _compare(neva.received, bookings, (neva_hook.secret,))
     client = await nats.connect(broker.url, allow_reconnect=False)
     try:
@@ -247,7 +247,7 @@ async def _judge(
         async def caught_up() -> bool:
             return (await stream.stream_info("DESKRAFT")).state.messages >= len(feed)
 
-        await until(caught_up, "the broker has every event", TOLD_SECONDS)
+        await until(caught_up, "the broker has every event", NOTICE_SECONDS)
         count = (await stream.stream_info("DESKRAFT")).state.messages
         messages = [await stream.get_msg("DESKRAFT", seq) for seq in range(1, count + 1)]
     finally:

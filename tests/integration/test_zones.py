@@ -3,7 +3,7 @@
 Real nodes find altered files in PYTHONTZPATH. By the first Moscow is at UTC+3, by the second at UTC+4, by the third at UTC+4:30; the first
 two know a zone that the third has never heard of. The machines themselves stand in three other zones, which plays no part. Each node
 draws the day by its own clocks and says by which. What is booked is instants, so nothing can be booked over anything, whatever is
-called how, and the members' states stay equal: the grid that a request was judged by has travelled with it.
+called how, and the members' states stay equal: the grid that a request was checked by has travelled with it.
 """
 
 from __future__ import annotations
@@ -59,11 +59,11 @@ async def arena(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Arena
 
 
 async def page_of(arena: Arena, node_id: str, day: str) -> dict[str, Any]:
-    said = await arena.people[0].get(
+    response = await arena.people[0].get(
         arena.cluster[node_id], f"/api/v1/spaces/hq/availability?date={day}&consistency=stale"
     )
-    assert said.status == 200, said
-    page: dict[str, Any] = said.body
+    assert response.status == 200, response
+    page: dict[str, Any] = response.body
     return page
 
 
@@ -98,13 +98,13 @@ async def test_each_node_says_by_which_clocks(arena: Arena) -> None:
         assert seen.body["starts_at"].endswith(OFFSETS[node_id])
         for at in taken:
             local = {"space": "hq", "seat": "A1", "date": day, "time": at}
-            said = await arena.send(bob, "/book", local, via=nodes[node_id])
-            assert (said.status, said.code) == (409, "seat-taken")
+            response = await arena.send(bob, "/book", local, via=nodes[node_id])
+            assert (response.status, response.code) == (409, "seat-taken")
     early = place(day, 8) | {"starts_at": f"{day}T08:00:00+04:00"}
-    said = await arena.book(bob, early, via=nodes["n1"])
-    assert (said.status, said.code) == (422, "closed"), "by the clocks there it is seven"
-    said = await arena.book(bob, early, via=nodes["n3"])
-    assert (said.status, said.code) == (422, "off-grid")
+    response = await arena.book(bob, early, via=nodes["n1"])
+    assert (response.status, response.code) == (422, "closed"), "by the clocks there it is seven"
+    response = await arena.book(bob, early, via=nodes["n3"])
+    assert (response.status, response.code) == (422, "off-grid")
     assert (await arena.book(bob, early, via=nodes["n2"])).status == 201
 
 
@@ -134,8 +134,8 @@ async def test_nothing_is_booked_over_anything(arena: Arena) -> None:
         return partial(arena.book, arena.rng.choice(arena.people), body, via=node)
 
     answers = await arena.at_once(*(wish() for _ in range(WISHES)), spread_seconds=0.5)
-    assert {said.status for said in answers} == {201, 409}
-    got = [said.body for said in answers if said.status == 201]
+    assert {response.status for response in answers} == {201, 409}
+    got = [response.body for response in answers if response.status == 201]
     held = {seat: sorted(_start(each) for each in got if each["seat_id"] == seat) for seat in SEATS}
     for starts in held.values():
         assert all(one + timedelta(hours=1) <= other for one, other in pairwise(starts))
@@ -157,7 +157,7 @@ async def test_a_zone_that_one_member_lacks(arena: Arena) -> None:
     day = arena.fresh_day()
     booking_id = (await arena.book(ann, place(day), via=n1)).body["id"]  # to the third it would be no slot
     path, change = "/api/v1/admin/spaces/hq", {"timezone": NEW_ZONE}
-    refused = await arena.admin.ask(n3, "PATCH", path, change)
+    refused = await arena.admin.request(n3, "PATCH", path, change)
     assert (refused.status, refused.code) == (422, "invalid-body")
     looked = await arena.send(arena.admin, path + "?dry_run=true", change, via=n1, method="PATCH")
     agreed = change | {"affected_token": looked.body["token"], "if_affected": "keep"}
@@ -165,9 +165,9 @@ async def test_a_zone_that_one_member_lacks(arena: Arena) -> None:
     assert moved.status == 200, moved
     page = f"/api/v1/spaces/hq/availability?date={day}"
     for asked in (page, "/history", f"/api/v1/bookings/{booking_id}"):
-        said = await ann.get(n3, asked)
-        assert (said.status, said.code) == (503, "unavailable")
-        assert NEW_ZONE in said.body["detail"]
+        response = await ann.get(n3, asked)
+        assert (response.status, response.code) == (503, "unavailable")
+        assert NEW_ZONE in response.body["detail"]
     async with Client([n3.url, n1.url]) as client:
         drawn = await client.availability("hq", day)
         assert drawn.slots[0].starts_at.isoformat() == f"{day}T08:00:00+05:45"

@@ -28,7 +28,7 @@ def no_syncs(monkeypatch: pytest.MonkeyPatch) -> None:
     )
 
 
-def answers(disk: RealDisk, view: ArchiveView) -> object:
+def responses(disk: RealDisk, view: ArchiveView) -> object:
     """Of every kind of search, after a start. Detected damage costs one rebuild."""
 
     def search(index: Index) -> object:
@@ -50,30 +50,30 @@ def answers(disk: RealDisk, view: ArchiveView) -> object:
             return indexer.search(view, search)
 
 
-def wrong_answers(disk: RealDisk, flips: int) -> int:
+def wrong_results(disk: RealDisk, flips: int) -> int:
     """Each flip hits an index that lacks the last row, so that it is also written to."""
     path, rng = disk.path / INDEX_NAME, random.Random(1)
-    answers(disk, archive(disk, "abcde"))
-    sound, view = path.read_bytes(), archive(disk)
-    expected = answers(disk, view)
-    used, wrong = [at for at, byte in enumerate(sound) if byte], 0
+    responses(disk, archive(disk, "abcde"))
+    intact, view = path.read_bytes(), archive(disk)
+    expected = responses(disk, view)
+    used, wrong = [at for at, byte in enumerate(intact) if byte], 0
     schema = [at for at in used if at < 4096]
     for number in range(flips):
-        data = bytearray(sound)
+        data = bytearray(intact)
         data[rng.choice(used[len(schema) :] if number % 4 else schema)] ^= 1 << rng.randrange(8)
         remove(path)
         path.write_bytes(data)
-        wrong += answers(disk, view) != expected
+        wrong += responses(disk, view) != expected
     return wrong
 
 
 @pytest.mark.parametrize("flips", [300, pytest.param(10_000, marks=pytest.mark.nightly)])
 def test_no_flipped_bit_fails_a_start_or_changes_an_answer(disk: RealDisk, flips: int) -> None:
-    assert wrong_answers(disk, flips) == 0
+    assert wrong_results(disk, flips) == 0
 
 
 def test_without_the_comparison_some_flips_change_an_answer(
     disk: RealDisk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(mirrored, "_require_equal", lambda *_: None)
-    assert wrong_answers(disk, 60) > 0
+    assert wrong_results(disk, 60) > 0

@@ -15,13 +15,13 @@ from deskraft.node.pipeline import Pipeline
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.messages import ArchiveChunk, ArchiveWant, Message
 from deskraft.node.sequences import OnThread, Sequence
-from deskraft.node.storage.disk_space import Room
+from deskraft.node.storage.disk_space import DiskSpace
 from deskraft.statemachine.archive.rows import LOST_ROW, decode_facts
-from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
-from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
+from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
 from scripts.tools.small_limits import limited
 from tests.statemachine.test_giving_up import log_in_again
 
@@ -54,11 +54,13 @@ class Member:
         self.received: list[int] = []  # offsets
         self.cut_at = -1  # the chunk at this offset is lost
         self._running: list[Sequence] = []
-        self.room = Room(self.disk, 1 << 10, lambda: self.now, self.alarm)
+        self.disk_space = DiskSpace(self.disk, 1 << 10, lambda: self.now, self.alarm)
         core = cast(
             "Core", SimpleNamespace(state=self.world.state, linked=peers, reachable=bool, applied_index=0)
         )
-        self.keeper = ArchiveKeeper(self, self.disk, self.room, lambda: core, self._send, lambda: self.now)
+        self.keeper = ArchiveKeeper(
+            self, self.disk, self.disk_space, lambda: core, self._send, lambda: self.now
+        )
         self.pipeline = cast("Pipeline", SimpleNamespace(archive=self.keeper, core=core))
         for name, seat in zip(ids, SEATS, strict=False):
             self.world.booked(name, seat)
@@ -79,7 +81,7 @@ class Member:
             self.sent.append(message)
         elif message.offset_bytes != self.cut_at:
             peer = self.peers[peer_id]
-            Pipeline._dispatch(peer.pipeline, "asker", message)
+            Pipeline._dispatch(peer.pipeline, "requester", message)
             peer.work()
             chunk = peer.sent.pop()
             assert isinstance(chunk, ArchiveChunk)
@@ -92,7 +94,7 @@ class Member:
     def wait(self, seconds: float = 3 * PATROL_SECONDS) -> None:
         for _ in range(int(seconds * 2)):
             self.now += 0.5
-            self.room.note(self.room.measure())
+            self.disk_space.note(self.disk_space.measure())
             self.keeper.tick(self.world.now_ms)
             self.work()
 
@@ -131,11 +133,18 @@ def test_rows_wait_in_memory_until_there_is_room() -> None:
     member = Member()
     member.disk.free_for_now_bytes = 5_000
     member.wait()
-    assert "the archive waits" in member.keeper.obstacle() and member.keeper.obstacle() in member.lines
+    assert (
+        "the archive waits" in member.keeper.check_writable()
+        and member.keeper.check_writable() in member.lines
+    )
     assert (member.disk.names(), member.archive.pending_rows) == ([], 6)
-    member.disk.free_for_now_bytes = ROOMY_BYTES
+    member.disk.free_for_now_bytes = LARGE_DISK_BYTES
     member.wait()
-    assert (member.keeper.obstacle(), member.disk.names(), member.archive.pending_rows) == ("", [FIRST], 2)
+    assert (member.keeper.check_writable(), member.disk.names(), member.archive.pending_rows) == (
+        "",
+        [FIRST],
+        2,
+    )
 
 
 def test_nothing_is_fetched_until_there_is_room() -> None:
@@ -167,7 +176,7 @@ def test_a_failed_write_stops_the_member_and_spares_the_old_file(fault: str, err
 )
 def test_a_bad_file_is_named_and_repaired(why: str) -> None:
     member = Member(peer=Member().store()).store()
-    sound = member.disk.image()
+    intact = member.disk.image()
     if why == "is missing":
         member.disk.remove(LAST)
     elif why == "cannot be read":
@@ -178,19 +187,19 @@ def test_a_bad_file_is_named_and_repaired(why: str) -> None:
     member.wait()
     alarm, note = member.lines
     assert alarm.startswith(LAST) and why in alarm
-    assert (note, member.disk.image()) == (f"{LAST} is intact again", sound)
+    assert (note, member.disk.image()) == (f"{LAST} is intact again", intact)
 
 
 def test_bad_files_of_peers_are_refused_until_an_operator_brings_one() -> None:
     member = Member(
         foreign=Member("uvwxyz").store(), behind=Member("abcde").store(), empty=Member("")
     ).store()
-    sound = member.disk.peek(LAST)
+    intact = member.disk.peek(LAST)
     member.disk.remove(LAST)
     member.wait()
     assert len({line for line in member.lines if "was refused" in line}) == 2
     assert (list(member.keeper.damaged), member.disk.names()) == ([1], [FIRST])
-    member.put(LAST, sound)
+    member.put(LAST, intact)
     member.wait()
     assert not member.keeper.damaged
 
@@ -200,12 +209,12 @@ def test_a_damaged_last_file_holds_up_snapshots_until_it_is_repaired() -> None:
     row = segments.load(member.disk, member.archive.view(), 0)[0]
     member.archive.append(row, decode_facts(row.facts))
     member.disk.remove(LAST)
-    assert (member.store().keeper.stored, member.keeper.obstacle()) == (6, f"{LAST} is missing")
+    assert (member.store().keeper.stored, member.keeper.check_writable()) == (6, f"{LAST} is missing")
     member.wait()
     assert member.keeper.blocks_snapshots and "No snapshot is written" in member.lines[-1]
     member.peers["peer"] = Member()  # which has these rows in memory only
     member.wait()
-    assert (member.keeper.obstacle(), member.store().keeper.stored) == ("", 7)
+    assert (member.keeper.check_writable(), member.store().keeper.stored) == ("", 7)
 
 
 @pytest.mark.parametrize("grows", [False, True])
@@ -259,7 +268,11 @@ def test_after_the_last_segment_is_given_up_it_takes_new_rows_and_reaches_new_me
     give_up(member, 1)
     archive_one_more(member)
     member.wait(1)
-    assert (member.keeper.obstacle(), member.store().keeper.stored, member.keeper.damaged) == ("", 8, {})
+    assert (member.keeper.check_writable(), member.store().keeper.stored, member.keeper.damaged) == (
+        "",
+        8,
+        {},
+    )
     assert lost_rows(member) == [False] * 4 + [True] * 3 + [False]
     new = Member("", peer=member)
     new.keeper.want(member.archive.view(), "peer")
@@ -279,12 +292,12 @@ def test_rows_after_the_lost_ones_are_still_checked_by_the_hash() -> None:
 
 def test_a_sound_copy_of_a_segment_that_was_given_up_is_overwritten_also_when_it_comes_back() -> None:
     member = Member().store()
-    sound = member.disk.peek(FIRST)
+    intact = member.disk.peek(FIRST)
     give_up(member, 0)
     member.wait(1)
     emptied = member.disk.peek(FIRST)
     assert segments.unpack(member.archive.view(), 0, emptied) == [LOST_ROW] * 4
-    member.put(FIRST, sound)
+    member.put(FIRST, intact)
     member.wait()
     assert member.disk.peek(FIRST) == emptied
 

@@ -102,8 +102,8 @@ def test_a_receiver_notices_a_busy_sender(most: int) -> None:
     fetcher = transfer.SegmentFetcher(send, lambda: 0.0)
     for _ in fetcher.fetch("n1", 0):
         want = send.call_args.args[1]
-        piece = data[want.offset_bytes :][: min(most, want.size_bytes)]
-        fetcher.on_chunk("n1", ArchiveChunk(0, want.offset_bytes, len(data), 0, piece))
+        chunk = data[want.offset_bytes :][: min(most, want.size_bytes)]
+        fetcher.on_chunk("n1", ArchiveChunk(0, want.offset_bytes, len(data), 0, chunk))
     assert fetcher.sender_is_busy == (most == transfer.BUSY_CHUNK_BYTES)
 
 

@@ -13,7 +13,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from deskraft.node.archive import reader, segments, turns
+from deskraft.node.archive import fair_queue, reader, segments
 from deskraft.node.archive.indexer import INDEX_NAME, Indexer
 from deskraft.node.archive.keeper import ArchiveKeeper
 from deskraft.node.replica import UnavailableError
@@ -154,11 +154,11 @@ async def test_a_flood_of_one_caller_keeps_nobody_out(
 ) -> None:
     monkeypatch.setattr(reader, "WAIT_SECONDS", 30.0)
     monkeypatch.setattr(reader, "READ_THREADS", 1)
-    monkeypatch.setattr(turns, "MAX_READS", 4)
+    monkeypatch.setattr(fair_queue, "MAX_READS", 4)
     view, served = state.archive.view(), list[str]()
 
     async def read(caller: str) -> None:
-        turns.CALLER.set(caller)
+        fair_queue.CALLER.set(caller)
         with suppress(UnavailableError):
             await archive.with_ids(view, ["b"])
             served.append(caller)

@@ -27,7 +27,7 @@ def plant_busy(monkeypatch, is_busy):
 @pytest.mark.parametrize("node_id", ["n1", "n2"])
 def test_a_busy_command_is_sent_again(monkeypatch, node_id):
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     indexes = plant_busy(monkeypatch, lambda attempt: attempt == 0)
     assert table.execute(node_id, 50, register("ann")).ok
     assert len(indexes) == 2
@@ -36,7 +36,7 @@ def test_a_busy_command_is_sent_again(monkeypatch, node_id):
 @pytest.mark.parametrize("node_id", ["n1", "n2"])
 def test_a_command_that_is_busy_twice_is_overloaded(monkeypatch, node_id):
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     indexes = plant_busy(monkeypatch, lambda _attempt: True)
     table.nodes[node_id].execute(50, register("ann"))
     table.run(1.0)
@@ -46,7 +46,7 @@ def test_a_command_that_is_busy_twice_is_overloaded(monkeypatch, node_id):
 
 def test_the_second_attempt_waits_for_deferred_work(monkeypatch):
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     backlog_ends_at = table.now + 0.7
     monkeypatch.setattr(Core, "_has_backlog", lambda _core: table.now < backlog_ends_at)
     indexes = plant_busy(monkeypatch, lambda attempt: attempt == 0 or table.now < backlog_ends_at)

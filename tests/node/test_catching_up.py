@@ -31,7 +31,7 @@ def small_sizes(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def behind(table: Table) -> tuple[Core, str]:
     """A leader, and a follower that lacks ten windows of its log."""
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.isolate("n3")
     for number in range(ENTRIES):
         # refused, and in the log all the same

@@ -25,7 +25,7 @@ def ahead(table: Table, days: int, *node_ids: str) -> None:
 def test_a_leap_that_no_absence_explains_is_refused(wrong: tuple[str, ...]) -> None:
     """The GPS week rolls over, or somebody types a wrong year, on a majority: nothing is stamped until the clocks are right again."""
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     before_ms = table.core("n1").state.now_ms
     ahead(table, 7_168, *wrong)
     leader = table.leader()
@@ -44,7 +44,7 @@ def test_a_leap_that_no_absence_explains_is_refused(wrong: tuple[str, ...]) -> N
 def test_a_cluster_that_was_switched_off_for_long_goes_on() -> None:
     """Its members cannot know how long that was: what may be an absence is believed."""
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     ahead(table, MAX_LEAP_DAYS - 1, "n1", "n2", "n3")
     assert table.execute("n1", 50, register("ann")).ok
     assert table.core("n1").state.now_ms > EPOCH_MS + (MAX_LEAP_DAYS - 1) * DAY_MS

@@ -9,14 +9,14 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.node.delivery.cloudevents import (
-    _STORIES,
+    _PUBLIC_EVENTS,
     Seen,
     cloud_event,
     instant,
     place_from,
     place_text,
     seen_by,
-    story_of,
+    to_public_event,
 )
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users.model import ERASED
@@ -32,24 +32,24 @@ BOOKING = Booking("b1", "hq", "A1", "ann", 6_000_000, 6_000_012, "confirmed", 5,
 
 
 def test_every_event_is_told() -> None:
-    assert set(_STORIES) == set(get_args(Event))
+    assert set(_PUBLIC_EVENTS) == set(get_args(Event))
     assert {type(event) for event in EVERY_EVENT} == set(get_args(Event))
 
 
 @pytest.mark.parametrize("event", EVERY_EVENT, ids=lambda event: type(event).__name__)
 def test_the_form_is_that_of_cloud_events_and_keeps_secrets(event: Event) -> None:
     """The required attributes of CloudEvents 1.0, section 3.1, are there and not empty; `time` is RFC 3339."""
-    story = story_of(event)
-    for seen in (story, story.public):
+    public_event = to_public_event(event)
+    for seen in (public_event, public_event.public):
         if seen is None:
             continue
-        told = json.loads(json.dumps(cloud_event("demo", (7, 2), story, seen)))
-        assert (told["specversion"], told["id"], told["source"]) == ("1.0", "7.2", "/deskraft/demo")
-        assert told["type"].startswith("deskraft.")
-        assert told["type"].removeprefix("deskraft.").replace(".", "").replace("-", "").isalpha()
-        assert told["subject"]
-        assert told["time"] == "2027-01-15T08:00:00.005Z"
-        text = json.dumps(told)
+        body = json.loads(json.dumps(cloud_event("demo", (7, 2), public_event, seen)))
+        assert (body["specversion"], body["id"], body["source"]) == ("1.0", "7.2", "/deskraft/demo")
+        assert body["type"].startswith("deskraft.")
+        assert body["type"].removeprefix("deskraft.").replace(".", "").replace("-", "").isalpha()
+        assert body["subject"]
+        assert body["time"] == "2027-01-15T08:00:00.005Z"
+        text = json.dumps(body)
         for secret in ("a-session", "Ann Example"):
             assert secret not in text
         if isinstance(seen, Seen):
@@ -59,12 +59,12 @@ def test_the_form_is_that_of_cloud_events_and_keeps_secrets(event: Event) -> Non
 
 
 def test_who_sees_what() -> None:
-    story = story_of(SeatBooked(BOOKING, 5))
-    assert seen_by(story, "root", administrator=True) is story
-    assert seen_by(story, "ann") is story
+    public_event = to_public_event(SeatBooked(BOOKING, 5))
+    assert seen_by(public_event, "root", administrator=True) is public_event
+    assert seen_by(public_event, "ann") is public_event
     for stranger in ("bob", ""):
-        seen = seen_by(story, stranger)
-        assert seen is story.public
+        seen = seen_by(public_event, stranger)
+        assert seen is public_event.public
         assert seen is not None
         assert seen.type == "deskraft.seat.state"
         assert seen.subject == "spaces/hq/seats/A1"
@@ -72,17 +72,17 @@ def test_who_sees_what() -> None:
             {"space_id": "hq", "seat_id": "A1", "starts_at": "2027-01-15T08:00:00.000Z",
              "ends_at": "2027-01-15T09:00:00.000Z", "state": "taken"},
         ]}  # fmt: skip
-    registered = story_of(UserRegistered("ann", "Ann", "user", 5))
+    registered = to_public_event(UserRegistered("ann", "Ann", "user", 5))
     assert seen_by(registered, "bob") is None
     assert seen_by(registered, "") is None
 
 
 def test_a_move_frees_one_place_and_takes_another() -> None:
     before = Booking("b1", "loft", "B1", "ann", 6_000_000, 6_000_012, "confirmed", 5, 0, "6.0")
-    story = story_of(BookingMoved(BOOKING, before, "ann", 5))
-    assert story.spaces == ("loft", "hq")
-    assert story.public is not None
-    assert [(each["seat_id"], each["state"]) for each in story.public.data["places"]] == [
+    public_event = to_public_event(BookingMoved(BOOKING, before, "ann", 5))
+    assert public_event.spaces == ("loft", "hq")
+    assert public_event.public is not None
+    assert [(each["seat_id"], each["state"]) for each in public_event.public.data["places"]] == [
         ("B1", "free"),
         ("A1", "taken"),
     ]
@@ -90,14 +90,14 @@ def test_a_move_frees_one_place_and_takes_another() -> None:
 
 def test_what_is_nobodys_belongs_to_nobody() -> None:
     booking = Booking("b1", "hq", "A1", ERASED, 6_000_000, 6_000_012, "cancelled", 5, 6, "7.2")
-    story = story_of(BookingCancelled(booking, ERASED, 6))
-    assert story.users == ()
-    assert seen_by(story, ERASED) is story.public
+    public_event = to_public_event(BookingCancelled(booking, ERASED, 6))
+    assert public_event.users == ()
+    assert seen_by(public_event, ERASED) is public_event.public
 
 
 def test_the_reason_of_waiting_no_longer_is_its_type() -> None:
     (ended,) = [event for event in EVERY_EVENT if isinstance(event, WaitingEnded)]
-    assert story_of(ended).type == f"deskraft.waitlist.{ended.reason}"
+    assert to_public_event(ended).type == f"deskraft.waitlist.{ended.reason}"
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ def test_a_pending_change_frees_its_approved_place_only_when_it_is_answered() ->
     asked = replace(BOOKING, seat_id="B9", status="requested")
 
     def states(event: BookingMoved | BookingApproved) -> dict[str, str]:
-        return {each["seat_id"]: each["state"] for each in story_of(event).public.data["places"]}
+        return {each["seat_id"]: each["state"] for each in to_public_event(event).public.data["places"]}
 
     assert states(BookingMoved(asked, BOOKING, "ann", 5, approved=approved)) == {
         BOOKING.seat_id: "taken",
@@ -130,4 +130,7 @@ def test_a_pending_change_frees_its_approved_place_only_when_it_is_answered() ->
     assert states(BookingApproved(asked, "root", 5, (approved,))) == {BOOKING.seat_id: "free"}
     lapsed = BookingMoved(BOOKING, asked, "", 5, "declined", freed=(approved,))
     assert states(lapsed) == {BOOKING.seat_id: "taken", "B9": "free"}
-    assert (story_of(lapsed).data["cause"], story_of(lapsed).data["by_user_id"]) == ("declined", None)
+    assert (to_public_event(lapsed).data["cause"], to_public_event(lapsed).data["by_user_id"]) == (
+        "declined",
+        None,
+    )

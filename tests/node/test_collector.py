@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from deskraft.node.raft.log import NO_OP
-from deskraft.node.raft.membership import ConfigurationAt, birth
+from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
 from deskraft.node.runtime.garbage_collector import FREEZE_ABOVE_SECONDS, Collector, settle
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter, load
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import BIRTH, envelope, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, envelope, register
 from scripts.tools.simulator.disk import SimDisk
 
 NOW_MS = 1_800_000_000_000
@@ -54,7 +54,7 @@ def test_no_collection_walks_a_state_that_has_grown(walked: Walked) -> None:
     with Collector(walked) as collector:
         walked.most = 0
         state = State()
-        state.apply(2, encode_batch(NOW_MS, [envelope(1, BIRTH)]))
+        state.apply(2, encode_batch(NOW_MS, [envelope(1, BOOTSTRAP_COMMAND)]))
         frozen_before = gc.get_freeze_count()
         for index in range(3, 1_203):
             batch = [
@@ -100,7 +100,7 @@ def test_the_collector_is_left_as_it_was() -> None:
 def test_the_tables_of_a_snapshot_are_not_walked_while_they_fill() -> None:
     """A table of a million rows is one object, and takes as long as a million."""
     disk = SimDisk(random.Random(1))
-    placed = ConfigurationAt(0, birth({"n1": ("n1:1", "n1:2")}))
+    placed = ConfigurationAt(0, bootstrap_configuration({"n1": ("n1:1", "n1:2")}))
     writer = SnapshotWriter(disk, SnapshotHead((NO_OP, 7, 1), (NO_OP, 8, 1), placed), State().freeze())
     writer.write_all()
     name = writer.publish()

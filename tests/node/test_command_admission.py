@@ -41,7 +41,7 @@ class Cluster:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *, charges: bool = False) -> None:
         self.table = Table()
-        self.leader = self.table.born("n1")
+        self.leader = self.table.bootstrapped("n1")
         self.cpu_seconds = 0.0
         self.entry_ms: Counter[int] = Counter()  # by index
         self.logged: Counter[int] = Counter()  # by request id

@@ -18,7 +18,7 @@ from deskraft.node.config.cluster_file import (
 )
 from deskraft.node.config.tls import TlsConfig
 from deskraft.node.config.web import WebConfig
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft import membership
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
@@ -50,7 +50,7 @@ def _load(folder: Path, text: str) -> Config:
     return load_config(path)
 
 
-def _mistake(folder: Path, text: str) -> str:
+def _validation_error(folder: Path, text: str) -> str:
     with pytest.raises(ConfigError) as caught:
         _load(folder, text)
     return str(caught.value)
@@ -103,7 +103,9 @@ def test_a_node_may_listen_elsewhere(tmp_path: Path) -> None:
         ("::", 80),
     )
     assert (second.listens_raft, second.listens_api) == (("127.0.0.1", 7002), ("127.0.0.1", 8002))
-    assert "nodes.n1.bind.raft: bad port" in _mistake(tmp_path, text.replace("0.0.0.0:7001", "0.0.0.0:0"))
+    assert "nodes.n1.bind.raft: bad port" in _validation_error(
+        tmp_path, text.replace("0.0.0.0:7001", "0.0.0.0:0")
+    )
 
 
 def test_certificates(tmp_path: Path) -> None:
@@ -124,7 +126,7 @@ def test_a_member_may_be_reached_by_another_address(tmp_path: Path) -> None:
     assert listens in GOOD
     config = _load(tmp_path, GOOD.replace(listens, f"{listens}, url: https://n1.example.org"))
     assert [node.url for node in config.nodes.values()] == ["https://n1.example.org", "", ""]
-    assert "nodes.n1.url: 'n1.example.org' is not allowed" in _mistake(
+    assert "nodes.n1.url: 'n1.example.org' is not allowed" in _validation_error(
         tmp_path, GOOD.replace(listens, f"{listens}, url: n1.example.org")
     )
 
@@ -149,7 +151,7 @@ def test_a_member_may_be_reached_by_another_address(tmp_path: Path) -> None:
     ],
 )
 def test_mistakes_about_that(tmp_path: Path, line: str, expected: str) -> None:
-    assert expected in _mistake(tmp_path, f"{GOOD}{line}\n")
+    assert expected in _validation_error(tmp_path, f"{GOOD}{line}\n")
 
 
 def test_paths_do_not_depend_on_the_working_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -185,7 +187,7 @@ N2 = '  n2: {raft: "127.0.0.1:7002", api: "127.0.0.1:8002"}\n'
 N4 = '  n4: {raft: "127.0.0.1:7004", api: "127.0.0.1:8004"}\n'
 SPACE = "bootstrap.spaces[0]"
 
-MISTAKES = [
+INVALID_INPUTS = [
     ("cluster: demo\n", "", "cluster: the key is missing"),
     ("cluster: demo", "cluster: 7", "cluster: a string expected, not a number (7); write it in quotes"),
     ("cluster: demo", "cluster: Demo Cluster", "cluster: 'Demo Cluster' is not allowed: a lower-case"),
@@ -278,13 +280,13 @@ MISTAKES = [
 ]
 
 
-@pytest.mark.parametrize(("old", "new", "expected"), MISTAKES, ids=[m[2][:60] for m in MISTAKES])
+@pytest.mark.parametrize(("old", "new", "expected"), INVALID_INPUTS, ids=[m[2][:60] for m in INVALID_INPUTS])
 def test_every_mistake_is_one_line_that_names_the_key(
     tmp_path: Path, old: str, new: str, expected: str
 ) -> None:
     """One change to a good file, one line back."""
     assert old in GOOD
-    message = _mistake(tmp_path, GOOD.replace(old, new, 1))
+    message = _validation_error(tmp_path, GOOD.replace(old, new, 1))
     assert message.startswith(f"cluster.yml: {expected}")
     assert "\n" not in message
 
@@ -301,7 +303,7 @@ def test_every_mistake_is_one_line_that_names_the_key(
 )
 def test_a_file_that_is_no_mapping(tmp_path: Path, text: str, expected: str) -> None:
     """Not even the outer shape is right."""
-    message = _mistake(tmp_path, text)
+    message = _validation_error(tmp_path, text)
     assert "\n" not in message
     assert message.startswith(expected) or "the key is missing" in message
 
@@ -312,14 +314,19 @@ def test_one_member_and_none(tmp_path: Path) -> None:
     rest = tail[tail.index("data_dir") :]
     one = '  n1: {raft: "127.0.0.1:7001", api: "127.0.0.1:8001"}\n'
     expected = "cluster.yml: nodes: 1 member survives no failure; use 3 or 5"
-    assert _mistake(tmp_path, f"{head}nodes:\n{one}{rest}") == expected
-    assert _mistake(tmp_path, f"{head}nodes: {{}}\n{rest}") == "cluster.yml: nodes: no members; use 3 or 5"
+    assert _validation_error(tmp_path, f"{head}nodes:\n{one}{rest}") == expected
+    assert (
+        _validation_error(tmp_path, f"{head}nodes: {{}}\n{rest}")
+        == "cluster.yml: nodes: no members; use 3 or 5"
+    )
 
 
 def test_repeated_space(tmp_path: Path) -> None:
     """Two spaces of one id."""
     space = GOOD[GOOD.index("    - id: hq") :]
-    assert _mistake(tmp_path, GOOD + space) == "cluster.yml: bootstrap.spaces[1].id: duplicate space hq"
+    assert (
+        _validation_error(tmp_path, GOOD + space) == "cluster.yml: bootstrap.spaces[1].id: duplicate space hq"
+    )
 
 
 def test_a_missing_unreadable_or_broken_file(tmp_path: Path) -> None:
@@ -340,31 +347,31 @@ def test_labels_too_long_to_be_born_at_once(tmp_path: Path) -> None:
     """All spaces are born in one command, whose size is bounded; the file is refused, not the birth."""
     seats = ", ".join(f'{{id: A{number}, label: "{"Д" * 100}"}}' for number in range(1, 1001))
     text = GOOD.replace('[A1, {id: A2, label: "У окна"}]', f"[{seats}]")
-    assert "at most 196608 can be created at bootstrap" in _mistake(tmp_path, text)
+    assert "at most 196608 can be created at bootstrap" in _validation_error(tmp_path, text)
 
 
 def test_the_birth_of_cluster_yml_and_of_a_joining_member(tmp_path: Path) -> None:
     """cluster.yml: all of its nodes vote, entry 0. Joining: the record that named it, and its own addresses to listen on."""
-    born = _load(tmp_path, GOOD).birth
-    assert (born.index, born.configuration.founding) == (0, "")
-    assert [(member.id, member.voter, member.incarnation) for member in born.configuration.members] == [
-        (node_id, True, "") for node_id in ("n1", "n2", "n3")
-    ]
+    bootstrapped = _load(tmp_path, GOOD).initial_configuration
+    assert (bootstrapped.index, bootstrapped.configuration.founding) == (0, "")
+    assert [
+        (member.id, member.voter, member.incarnation) for member in bootstrapped.configuration.members
+    ] == [(node_id, True, "") for node_id in ("n1", "n2", "n3")]
     record = ConfigurationAt(
         57, Configuration("f0", (membership.MemberEntry("n1", "h1:1", "h1:2", voter=True, incarnation="d1"),))
     )
     own = ("n4", member_address("n4", "H4:1", "h4:2"))
     config = joining_config("demo", record, own, tmp_path, tmp_path / "s", wants_vote=False)
-    assert (config.birth, config.bootstrap, config.wants_vote) == (record, None, False)
+    assert (config.initial_configuration, config.bootstrap, config.wants_vote) == (record, None, False)
     assert {node_id: address.raft for node_id, address in config.nodes.items()} == {
         "n1": "h1:1",
         "n4": "h4:1",
     }
     for bad in (
-        ("demo", ConfigurationAt(1, membership.birth({"n1": ("0.0.0.0:1", "h:2")}))),
+        ("demo", ConfigurationAt(1, membership.bootstrap_configuration({"n1": ("0.0.0.0:1", "h:2")}))),
         ("Demo", record),
     ):
-        with pytest.raises(Mistake):
+        with pytest.raises(ConfigValueError):
             joining_config(*bad, own, tmp_path, tmp_path / "s", wants_vote=True)
 
 
@@ -373,6 +380,6 @@ def test_the_birth_of_cluster_yml_and_of_a_joining_member(tmp_path: Path) -> Non
     [(("N4", "h:1", "h:2"), "id"), (("n4", "h", "h:2"), "raft"), (("n4", "h:1", "h:1"), "api")],
 )
 def test_a_member_is_named_by_the_rules_of_cluster_yml(given: tuple[str, str, str], key: str) -> None:
-    with pytest.raises(Mistake) as mistake:
+    with pytest.raises(ConfigValueError) as error:
         member_address(*given)
-    assert mistake.value.key == key
+    assert error.value.key == key

@@ -6,7 +6,7 @@ import pytest
 
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.oidc import take_providers, with_secrets
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 
 
 @pytest.mark.parametrize(
@@ -23,6 +23,6 @@ from deskraft.node.config.yaml_source import Mistake
 )
 def test_a_mistake(key: str, value: str) -> None:
     provider = {"id": "corp", "issuer": "https://id.example.org", "client_id": "desks", key: value}
-    with pytest.raises(Mistake) as raised:
+    with pytest.raises(ConfigValueError) as raised:
         with_secrets(take_providers("bootstrap.oidc", [provider]), Keyring(["x" * 32]))
     assert raised.value.key == f"bootstrap.oidc[0].{key}"

@@ -9,7 +9,7 @@ import trustme
 
 from deskraft.node.config.cluster_file import ConfigError, load_config
 from deskraft.node.config.delivery import Nats, OutboxConfig, Smtp, with_passwords
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from tests.node.test_config import GOOD
 
 FULL = (
@@ -98,13 +98,15 @@ def test_passwords_come_from_the_environment_and_are_not_shown(tmp_path: Path) -
     assert ready.smtp is not None and ready.nats is not None
     assert (ready.smtp.password, ready.nats.password) == ("s3cret", "t0p")
     assert "s3cret" not in repr(ready) and "t0p" not in repr(ready)
-    with pytest.raises(Mistake, match="the environment variable DESKRAFT_NATS_PASSWORD is not set") as caught:
+    with pytest.raises(
+        ConfigValueError, match="the environment variable DESKRAFT_NATS_PASSWORD is not set"
+    ) as caught:
         with_passwords(config, {"DESKRAFT_SMTP_PASSWORD": "s3cret"})
     assert caught.value.key == "nats.password_env"
     assert with_passwords(OutboxConfig(), {}) == OutboxConfig()
 
 
-MISTAKES = [
+INVALID_INPUTS = [
     ("host: mail.example.org", "host: mail/x", "smtp.host: 'mail/x' is not allowed: a host name or"),
     ("  host: mail.example.org\n", "", "smtp.host: the key is missing"),
     ("security: tls", "security: ssl", "smtp.security: 'ssl' is not one of none, starttls, tls"),
@@ -132,7 +134,7 @@ MISTAKES = [
 ]
 
 
-@pytest.mark.parametrize(("old", "new", "expected"), MISTAKES, ids=[m[2][:60] for m in MISTAKES])
+@pytest.mark.parametrize(("old", "new", "expected"), INVALID_INPUTS, ids=[m[2][:60] for m in INVALID_INPUTS])
 def test_every_mistake_is_one_line(tmp_path: Path, old: str, new: str, expected: str) -> None:
     """One change to a good file, one line back."""
     assert old in FULL

@@ -22,10 +22,10 @@ __all__ = ["real_clock_afterwards"]
 EVERY = 8
 
 
-def born(members: int, monkeypatch: pytest.MonkeyPatch) -> Table:
+def bootstrapped(members: int, monkeypatch: pytest.MonkeyPatch) -> Table:
     monkeypatch.setattr(consistency_check, "CHECK_EVERY_ENTRIES", EVERY)
     table = Table(members)
-    table.born("n1")
+    table.bootstrapped("n1")
     return table
 
 
@@ -47,7 +47,7 @@ def test_a_member_with_a_changed_row_stops(
     members: int, wrong: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """At the next comparison, leader or not; the chain of digests does not see it. The others go on and hear no alarm."""
-    table = born(members, monkeypatch)
+    table = bootstrapped(members, monkeypatch)
     for number, node_id in enumerate(wrong):
         change_row(table.core(node_id), f"changed {number}")
     right = [node_id for node_id in table.ids if node_id not in wrong]
@@ -65,7 +65,7 @@ def test_at_rest_a_changed_row_is_found_too(monkeypatch: pytest.MonkeyPatch) -> 
     """Nothing is asked of the cluster, so its index stands still; the state is compared there again and again."""
     monkeypatch.setattr(consistency_check, "CHECK_AT_REST_SECONDS", 5.0)
     table = Table(3)
-    table.born("n1")
+    table.bootstrapped("n1")
     table.run(7.0)
     index = table.core("n1").applied_index
     assert {core.consistency.hashes.newest for core in table.cores()} == {
@@ -79,7 +79,7 @@ def test_at_rest_a_changed_row_is_found_too(monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_without_a_majority_nobody_guesses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Three states that all differ: each member raises the alarm and none stops, for any of them may be the right one."""
-    table = born(3, monkeypatch)
+    table = bootstrapped(3, monkeypatch)
     for number, core in enumerate(table.cores()):
         change_row(core, f"changed {number}")
     register_some(table, "n1")
@@ -89,7 +89,7 @@ def test_without_a_majority_nobody_guesses(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_who_was_away_joins_at_the_next_comparison(monkeypatch: pytest.MonkeyPatch) -> None:
     """A member that was restarted is found out at the next index that all share."""
-    table = born(3, monkeypatch)
+    table = bootstrapped(3, monkeypatch)
     table.crash("n3")
     register_some(table, "n1")
     table.restart("n3")
@@ -101,7 +101,7 @@ def test_who_was_away_joins_at_the_next_comparison(monkeypatch: pytest.MonkeyPat
 
 def test_a_walk_that_takes_long_passes_indexes_over(monkeypatch: pytest.MonkeyPatch) -> None:
     """One view at a time, so memory is bounded; the hash counts for the index at which the view was taken."""
-    table = born(3, monkeypatch)
+    table = bootstrapped(3, monkeypatch)
     core = table.core("n2")
     checks = core.consistency
     checks.applied(EVERY)
@@ -117,7 +117,7 @@ def test_a_walk_that_takes_long_passes_indexes_over(monkeypatch: pytest.MonkeyPa
 
 def test_a_member_alone_compares_nothing() -> None:
     table = Table(1)
-    core = table.born("n1")
+    core = table.bootstrapped("n1")
     core.consistency.applied(CHECK_EVERY_ENTRIES)
     table.run(CHECK_AT_REST_SECONDS + 1)
     assert core.consistency.hashes.newest == (0, b"")
@@ -135,19 +135,19 @@ def test_larger_states_are_compared_at_every_other_index() -> None:
 
 def test_what_a_lost_disk_told_is_no_vote(monkeypatch: pytest.MonkeyPatch) -> None:
     """A member that was wrong and got another disk does not help the next one that is wrong in the same way to a majority."""
-    table = born(3, monkeypatch)
+    table = bootstrapped(3, monkeypatch)
     core = table.core("n1")
     hashes = core.consistency.hashes
-    hashes.said("n3", EVERY, b"wrong")
+    hashes.record("n3", EVERY, b"wrong")
     core.introduced("n3", replace(core.introductions["n3"], incarnation="another disk"))
-    hashes.said("n2", EVERY, b"wrong")
+    hashes.record("n2", EVERY, b"wrong")
     hashes.reached(EVERY, b"right")
     assert core.alarm == ""
 
 
 def test_a_walk_takes_short_steps_until_the_next_comparison_is_near() -> None:
     table = Table(1)
-    core = table.born("n1")
+    core = table.bootstrapped("n1")
     for number in range(consistency_check.SHORT_WALK_ROWS):
         table.nodes["n1"].execute(200 + number, register(f"user{number}", "x" * 200), 5.0)
         if number % 32 == 0:  # a table's segments are small

@@ -1,4 +1,4 @@
-"""The disk of production keeps what its port promises: judged by the system calls that it makes, not by what is in the files afterwards.
+"""The disk of production keeps what its port promises: checked by the system calls that it makes, not by what is in the files afterwards.
 
 Without a loss of power a write that was never synced looks like any other. So every call that changes a file or a directory is noted with its flags,
 and what no sync has covered yet is known at each moment (`Durability`).

@@ -32,7 +32,7 @@ def execute(table: Table, leader: Core, request_id: int, command: Command, user:
 
 def somebody_waits(table: Table) -> Core:
     """A cluster in which somebody waits for a place that begins in less than 200 seconds."""
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     execute(table, leader, 2, OpenSession("s-root", "root", "hash-root", "", 10**10))
     execute(table, leader, 5, RegisterUser("ann", "ann", "ann", "hash-ann"))
     execute(table, leader, 6, OpenSession("s-ann", "ann", "hash-ann", "", 10**10))

@@ -55,9 +55,9 @@ def test_a_pre_vote_is_refused_while_a_leader_is_heard() -> None:
     one, other = table.followers(leader)
     term = leader.guard.term
     journal = table.core(one).journal
-    ask = m.PreVote(term + 1, 77, journal.last_index + 5, journal.last_term)
-    table.deliver((one, other, ask))
-    table.deliver((one, leader.node_id, ask))
+    request = m.PreVote(term + 1, 77, journal.last_index + 5, journal.last_term)
+    table.deliver((one, other, request))
+    table.deliver((one, leader.node_id, request))
     answers = [message for _, _, message in table.take(m.PreVoteAnswer)]
     assert answers == [m.PreVoteAnswer(term, 77, False)] * 2
     assert {core.guard.term for core in table.cores()} == {term}
@@ -66,7 +66,7 @@ def test_a_pre_vote_is_refused_while_a_leader_is_heard() -> None:
 def test_a_pre_vote_needs_a_complete_log_and_a_later_term() -> None:
     """After the leader has gone silent a voter agrees, but not to a log that lacks what it has."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one, other = table.followers(leader)
     table.crash(leader.node_id)
     table.now += 1.0
@@ -182,7 +182,7 @@ def _campaigns_by_itself(core: Core) -> None:
 def test_a_member_that_was_cut_off_does_not_come_back_with_a_later_term(guarded: bool) -> None:
     """F6, H10. Control: left to itself the library returns many terms ahead and topples a healthy leader."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     term = leader.guard.term
     lonely = table.followers(leader)[0]
     if not guarded:
@@ -201,7 +201,7 @@ def test_a_member_that_was_cut_off_does_not_come_back_with_a_later_term(guarded:
 def test_a_broken_path_beside_a_healthy_leader_changes_nothing() -> None:
     """One follower does not hear the leader but is heard by the other follower, which refuses it: the term stands still."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     term = leader.guard.term
     one, other = table.followers(leader)
     table.cut((leader.node_id, one), (one, leader.node_id))
@@ -226,7 +226,7 @@ def test_the_only_one_that_can_win_gets_its_turn(seed: int) -> None:
 def test_a_leader_that_is_not_heard_is_replaced() -> None:
     """It hears everybody and nobody hears it: the others go on without it, and it gives way when it is heard again."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     term = leader.guard.term
     table.cut(*((leader.node_id, other) for other in table.followers(leader)))
     assert table.run(4.0, lambda: table.leader() is not leader and table.leader() is not None)
@@ -239,7 +239,7 @@ def test_a_leader_that_is_not_heard_is_replaced() -> None:
 def test_a_leader_without_a_majority_steps_down() -> None:
     """CheckQuorum: about a second after it hears from too few, and it says so to those that wait."""
     table = Table(5)
-    leader = table.born()
+    leader = table.bootstrapped()
     others = table.followers(leader)
     table.isolate(leader.node_id, others[0])
     began = table.now
@@ -250,7 +250,7 @@ def test_a_leader_without_a_majority_steps_down() -> None:
 
 def failover_seconds(members: int, seed: int, kill: Callable[[Table, str], None]) -> float:
     table = Table(members, seed)
-    leader = table.born()
+    leader = table.bootstrapped()
     kill(table, leader.node_id)
     began = table.now
 
@@ -276,7 +276,7 @@ def test_a_broken_link_from_the_leader_brings_the_next_at_once() -> None:
 def test_a_broken_link_alone_topples_no_leader() -> None:
     """The leader lives and the other follower hears it: the one that lost it asks in vain."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     term = leader.guard.term
     one = table.followers(leader)[0]
     table.core(one).peer_silent(leader.node_id)
@@ -288,7 +288,7 @@ def test_a_broken_link_alone_topples_no_leader() -> None:
 def test_who_speaks_in_an_old_term_is_told_and_steps_down() -> None:
     """F4: entries, vote requests and heartbeats of an old term are answered by the new one, which ends the old leadership."""
     table = Table(5)
-    old = table.born()
+    old = table.bootstrapped()
     term = old.guard.term
     table.isolate(old.node_id)
     assert table.run(3.0, lambda: table.leader() is not old and table.leader() is not None)
@@ -315,7 +315,7 @@ def test_who_speaks_in_an_old_term_is_told_and_steps_down() -> None:
 def test_two_leaders_in_one_term_stop_the_member_that_sees_it() -> None:
     """It cannot be; when it is seen all the same, going on would only make it worse."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     with pytest.raises(FailStopError, match="two leaders"):
         leader.receive(table.followers(leader)[0], m.AppendEntries(leader.guard.term, 1, 1, 1, 0, []))
 
@@ -323,7 +323,7 @@ def test_two_leaders_in_one_term_stop_the_member_that_sees_it() -> None:
 def test_handing_over() -> None:
     """A draining leader takes nothing new, and the most caught-up follower leads at once; what waited is carried out."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     others = table.followers(leader)
     leader.begin_drain()
     for number, node_id in enumerate(table.ids):
@@ -350,7 +350,7 @@ def test_handing_over() -> None:
 def test_leadership_is_offered_to_one_at_a_time() -> None:
     """Their answers come in one after the other; were each of them asked at once, three could split the votes of five."""
     table = Table(5)
-    leader = table.born()
+    leader = table.bootstrapped()
     leader.begin_drain()
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendAnswer | m.TimeoutNow)
     leader.guard.engine.propose(b"junk")
@@ -370,7 +370,7 @@ def test_leadership_is_offered_to_one_at_a_time() -> None:
 def test_who_does_not_take_leadership_over_is_passed_over() -> None:
     """The first who is asked may hold its clock to be far off, and refuse."""
     table = Table(3)
-    leader = table.born()
+    leader = table.bootstrapped()
     leader.begin_drain()
     table.run(0.5)
     table.hold = lambda _a, _b, message: isinstance(message, m.TimeoutNow)
@@ -394,7 +394,7 @@ def test_who_does_not_take_leadership_over_is_passed_over() -> None:
 def test_leadership_is_not_handed_to_who_lacks_entries() -> None:
     """With no follower that has everything it stays, and it says so."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     table.isolate(leader.node_id)
     leader.guard.engine.propose(b"junk")
     table.nodes[leader.node_id].turn()
@@ -407,7 +407,7 @@ def test_leadership_is_not_handed_to_who_lacks_entries() -> None:
 def test_only_the_leader_can_hand_over() -> None:
     """A TimeoutNow from anybody else, or of another term, starts no election."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one, other = table.followers(leader)
     term = leader.guard.term
     table.core(one).receive(other, m.TimeoutNow(term))
@@ -440,7 +440,7 @@ def test_a_member_whose_clock_is_far_off_does_not_lead() -> None:
 def test_a_leader_with_a_wrong_clock_hands_over_under_load(members: int) -> None:
     """It takes nothing new meanwhile: else there is always something that its heir lacks, or it is lost, and clients are told `unknown`."""
     table = Table(members)
-    first = table.born()
+    first = table.bootstrapped()
     table.latency_seconds = 0.02
     table.nodes[first.node_id].skew_ms = 120_000
     asked = 0
@@ -462,7 +462,7 @@ def test_a_leader_that_nobody_relieves_serves_on(monkeypatch: pytest.MonkeyPatch
     """It tries again after a while; in between everything is taken."""
     monkeypatch.setattr(Core, "transfer_leadership", lambda *_: False)
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     table.nodes[leader.node_id].skew_ms = 120_000
     refuses = 0
     for _ in range(600):

@@ -37,7 +37,7 @@ def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
     monkeypatch: pytest.MonkeyPatch, round_trip: float, on_leader: bool
 ) -> None:
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     monkeypatch.setattr(harness, "STEP_SECONDS", 0.001)
     table.latency_seconds = round_trip / 2 - 1e-6
     node = table.nodes[leader.node_id if on_leader else table.followers(leader)[0]]
@@ -58,7 +58,7 @@ def test_a_write_over_a_long_link_does_not_wait_for_earlier_ones(
 
 def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     assert table.execute(leader.node_id, 99, register("user099")).ok  # so that its cost is known
     table.run(0.1)
     leader.set_pacing(0.05)
@@ -74,7 +74,7 @@ def test_a_small_entry_lingers_and_a_full_one_does_not() -> None:
 
 def test_a_forwarded_command_that_lingers_wakes_an_idle_leader() -> None:
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     assert table.execute("n1", 50, register("ann")).ok
     assert leader.is_idle()
     leader.set_pacing(0.05)
@@ -106,7 +106,7 @@ def test_a_thread_that_sleeps_is_not_runnable() -> None:
 
 def test_commands_in_quick_succession_share_an_entry() -> None:
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     before = leader.applied_index
     assert in_flight_after(table, leader, 20, 0.0001) == UNSPACED_ENTRIES
     table.flow()
@@ -115,25 +115,27 @@ def test_commands_in_quick_succession_share_an_entry() -> None:
 
 def test_the_entries_in_flight_are_limited() -> None:
     table = Table()
-    assert in_flight_after(table, table.born(), MAX_ENTRIES_IN_FLIGHT + 5, 0.01) == MAX_ENTRIES_IN_FLIGHT
+    assert (
+        in_flight_after(table, table.bootstrapped(), MAX_ENTRIES_IN_FLIGHT + 5, 0.01) == MAX_ENTRIES_IN_FLIGHT
+    )
 
 
 def test_the_bytes_in_flight_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(core_module, "MAX_BYTES_IN_FLIGHT", 40_000)
     table = Table()
-    assert in_flight_after(table, table.born(), 10, 0.01, "x" * 10_000) == 4
+    assert in_flight_after(table, table.bootstrapped(), 10, 0.01, "x" * 10_000) == 4
 
 
 def test_a_slow_disk_gets_no_further_entries(monkeypatch: pytest.MonkeyPatch) -> None:
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     monkeypatch.setattr(table.nodes[leader.node_id].pipeline, "synced", lambda _number: None)
     assert in_flight_after(table, leader, 10, 0.01) == UNSPACED_ENTRIES
 
 
 def test_a_forwarded_command_costs_a_turn_only_when_something_can_be_done() -> None:
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     peer_id = table.followers(leader)[0]
     forward = m.Forward([7], [envelope(7, register("ann"))])
     assert leader.receive(peer_id, forward)

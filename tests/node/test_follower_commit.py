@@ -15,7 +15,7 @@ def hold_acknowledgements(table: Table) -> None:
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendAnswer)
 
 
-def is_answered_without_acknowledgements(table: Table, node_id: str) -> bool:
+def completes_without_acknowledgements(table: Table, node_id: str) -> bool:
     hold_acknowledgements(table)
     node = table.nodes[node_id]
     assert node.execute(50, register("ann"))
@@ -27,13 +27,13 @@ def test_only_a_follower_among_three_needs_no_word_of_the_leader(
     members: int, version: int, expected: bool
 ) -> None:
     table = Table(members, version=version)
-    table.born("n1")
-    assert expected == is_answered_without_acknowledgements(table, "n2")
+    table.bootstrapped("n1")
+    assert expected == completes_without_acknowledgements(table, "n2")
 
 
 def test_a_write_on_a_follower_takes_one_round_trip() -> None:
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     table.latency_seconds, began = 0.1, table.now
     assert table.execute("n2", 50, register("ann")).ok
     assert table.now - began <= 1.3 * 0.2
@@ -42,28 +42,28 @@ def test_a_write_on_a_follower_takes_one_round_trip() -> None:
 def test_a_learner_commits_nothing() -> None:
     table = Table()
     table.maintains_links = True
-    table.born("n1")
+    table.bootstrapped("n1")
     assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
     table.join("n4", "n1", wants_vote=False)
     table.run(1.0)
     assert table.execute("n4", 40, register("bob")).ok
-    assert not is_answered_without_acknowledgements(table, "n4")
+    assert not completes_without_acknowledgements(table, "n4")
 
 
 def test_nothing_is_committed_under_a_configuration_that_is_not() -> None:
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     hold_acknowledgements(table)
     leader.change(1, Change("remove", "n3"))
-    assert not is_answered_without_acknowledgements(table, "n2")
+    assert not completes_without_acknowledgements(table, "n2")
     assert table.core("n2").guard.commit_index < leader.journal.membership.index
 
 
 def test_nothing_is_committed_before_it_is_on_the_disk() -> None:
     table = Table()
-    before = table.born("n1").applied_index
+    before = table.bootstrapped("n1").applied_index
     table.nodes["n2"].disk_waits = True
-    assert not is_answered_without_acknowledgements(table, "n2")
+    assert not completes_without_acknowledgements(table, "n2")
     follower = table.core("n2")
     assert (before, before + 1) == (follower.guard.commit_index, follower.journal.last_index)
     table.nodes["n2"].sync()
@@ -73,7 +73,7 @@ def test_nothing_is_committed_before_it_is_on_the_disk() -> None:
 def test_an_entry_of_an_earlier_term_is_not_committed_by_its_copies() -> None:
     """Figure 8 of the Raft paper: a later leader may still replace it."""
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     term, index = leader.guard.term, leader.journal.last_index
     entry = (b"\x01", index + 1, term)
     table.deliver(("n3", "n2", m.AppendEntries(term + 1, 1, index, index, term, [entry])))
@@ -84,7 +84,7 @@ def test_an_entry_of_an_earlier_term_is_not_committed_by_its_copies() -> None:
 @pytest.mark.parametrize("reader", ["n1", "n3"])
 def test_a_read_sees_what_only_a_follower_knows_to_be_committed(reader: str) -> None:
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     table.hold = lambda _a, b, message: (
         isinstance(message, m.AppendAnswer) or (b == "n3" and isinstance(message, m.AppendEntries))
     )
@@ -98,7 +98,7 @@ def test_a_read_sees_what_only_a_follower_knows_to_be_committed(reader: str) -> 
 
 def test_a_read_does_not_wait_for_entries_that_died_with_their_leader() -> None:
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendEntries) and bool(message.entries)
     for number in range(4):
         assert table.nodes["n1"].execute(50 + number, register(f"user{number}"))
@@ -113,7 +113,7 @@ def test_a_read_does_not_wait_for_entries_that_died_with_their_leader() -> None:
 
 def test_an_entry_costs_one_message_to_each_follower_and_one_back() -> None:
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     table.log.clear()
     assert table.execute("n1", 50, register("ann")).ok
     kinds = [type(message) for *_, message in table.log if not isinstance(message, m.Heartbeat)]
@@ -123,7 +123,7 @@ def test_an_entry_costs_one_message_to_each_follower_and_one_back() -> None:
 
 def test_a_follower_takes_one_turn_for_an_entry() -> None:
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     table.nodes["n1"].execute(50, register("ann"))
     table.nodes["n1"].turn()
     node = table.nodes["n2"]
@@ -138,7 +138,7 @@ def test_a_follower_takes_one_turn_for_an_entry() -> None:
 def test_a_read_during_the_promotion_of_a_fourth_voter_sees_what_a_follower_committed():
     table = Table()
     table.maintains_links = True
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
     table.join("n4", "n1", wants_vote=False)
     table.run(1.0)
@@ -153,7 +153,7 @@ def test_a_read_during_the_promotion_of_a_fourth_voter_sees_what_a_follower_comm
 
 def test_sending_old_entries_to_a_follower_that_lags_does_not_lower_the_read_index():
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.crash("n3")
     for number in range(3):
         assert table.execute("n1", 10 + number, register(f"user{number}")).ok

@@ -14,8 +14,8 @@ from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import Disk, RealDisk
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
 from tests.node.test_storage import (
-    BIRTH,
-    FOUNDED,
+    BOOTSTRAP_COMMAND,
+    BOOTSTRAPPED,
     SEGMENT_BYTES,
     cluster_yml,
     extend,
@@ -30,7 +30,7 @@ def disk(request: pytest.FixtureRequest, tmp_path: Path) -> Disk:
 
 
 def identified(
-    disk: Disk, named: ConfigurationAt = BIRTH, node_id: str = "n1", cluster: str = "desks"
+    disk: Disk, named: ConfigurationAt = BOOTSTRAP_COMMAND, node_id: str = "n1", cluster: str = "desks"
 ) -> data_directory.DiskIdentity:
     return data_directory.read_identity(disk, cluster, node_id, named)
 
@@ -41,7 +41,7 @@ def test_a_directory_belongs_to_one_member_of_one_cluster(disk: Disk) -> None:
     first = identified(disk)
     assert not data_directory.is_new(disk)
     assert identified(disk) == first
-    assert (first.birth, first.known_index, len(first.incarnation)) == (BIRTH, 0, 32)
+    assert (first.birth, first.known_index, len(first.incarnation)) == (BOOTSTRAP_COMMAND, 0, 32)
     with pytest.raises(StorageError, match="belongs to member n1 of cluster desks"):
         identified(disk, node_id="n2")
     with pytest.raises(StorageError, match="belongs to member"):
@@ -95,12 +95,15 @@ def test_an_identity_is_written_whole_or_not_at_all() -> None:
 
 def test_a_joining_member_keeps_the_configuration_that_it_was_given(disk: Disk) -> None:
     """It knows of an entry that its log does not hold yet; what it is told at a later start changes nothing."""
-    first = identified(disk, ConfigurationAt(70, FOUNDED))
+    first = identified(disk, ConfigurationAt(70, BOOTSTRAPPED))
     assert first.known_index == 70
-    assert identified(disk, ConfigurationAt(90, BIRTH.configuration)) == first == identified(disk)
+    assert identified(disk, ConfigurationAt(90, BOOTSTRAP_COMMAND.configuration)) == first == identified(disk)
     opened = data_directory.open_storage(disk, first, SEGMENT_BYTES)
-    assert opened.journal.membership == ConfigurationAt(70, FOUNDED)
-    assert data_directory.check_members(opened, first, ConfigurationAt(90, BIRTH.configuration)) == ""
+    assert opened.journal.membership == ConfigurationAt(70, BOOTSTRAPPED)
+    assert (
+        data_directory.check_members(opened, first, ConfigurationAt(90, BOOTSTRAP_COMMAND.configuration))
+        == ""
+    )
 
 
 def test_other_voters_are_refused_until_the_log_names_the_members(disk: Disk) -> None:
@@ -115,11 +118,11 @@ def test_other_voters_are_refused_until_the_log_names_the_members(disk: Disk) ->
     ):
         data_directory.check_members(opened, first, five)
     extend(opened, range(2, 61))
-    write_snapshot(disk, opened, 40, ConfigurationAt(30, FOUNDED))
-    founded = data_directory.open_storage(disk, first, SEGMENT_BYTES)
-    assert data_directory.check_members(founded, first, BIRTH) == ""
+    write_snapshot(disk, opened, 40, ConfigurationAt(30, BOOTSTRAPPED))
+    bootstrapped = data_directory.open_storage(disk, first, SEGMENT_BYTES)
+    assert data_directory.check_members(bootstrapped, first, BOOTSTRAP_COMMAND) == ""
     for named in (five, cluster_yml("n1", "n2", "n3", raft_port=7001)):
-        warning = data_directory.check_members(founded, first, named)
+        warning = data_directory.check_members(bootstrapped, first, named)
         assert "not the members of the cluster" in warning
         assert "n2 (n2:7000)" in warning
 
@@ -130,15 +133,15 @@ def test_a_member_listens_where_the_cluster_knows_it(disk: Disk) -> None:
     opened = data_directory.open_storage(disk, first, SEGMENT_BYTES)
     data_directory.refuse_unknown_address(opened, "n2", "n2:7001", "n2:8000")
     extend(opened, range(2, 61))
-    write_snapshot(disk, opened, 40, ConfigurationAt(30, FOUNDED))
-    founded = data_directory.open_storage(disk, first, SEGMENT_BYTES)
-    seat = FOUNDED.by_id["n2"]
-    data_directory.refuse_unknown_address(founded, "n2", seat.raft, seat.api)
-    data_directory.refuse_unknown_address(founded, "n2", seat.raft.replace("n2", "10.0.0.2"), seat.api)
-    data_directory.refuse_unknown_address(founded, "n9", "n9:1", "n9:2")
+    write_snapshot(disk, opened, 40, ConfigurationAt(30, BOOTSTRAPPED))
+    bootstrapped = data_directory.open_storage(disk, first, SEGMENT_BYTES)
+    seat = BOOTSTRAPPED.by_id["n2"]
+    data_directory.refuse_unknown_address(bootstrapped, "n2", seat.raft, seat.api)
+    data_directory.refuse_unknown_address(bootstrapped, "n2", seat.raft.replace("n2", "10.0.0.2"), seat.api)
+    data_directory.refuse_unknown_address(bootstrapped, "n9", "n9:1", "n9:2")
     for raft, api in (("n2:7001", seat.api), (seat.raft, "n2:1")):
         with pytest.raises(StorageError) as refusal:
-            data_directory.refuse_unknown_address(founded, "n2", raft, api)
+            data_directory.refuse_unknown_address(bootstrapped, "n2", raft, api)
         assert f"the cluster has n2 registered at {seat.raft} (peers) and {seat.api} (API)" in str(
             refusal.value
         )

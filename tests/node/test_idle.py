@@ -12,7 +12,7 @@ from deskraft.node.raft import engine
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import HEARTBEAT_SECONDS, LINK_SILENCE_SECONDS, REST_DELAY_SECONDS
 from deskraft.node.raft.election import BROKEN_LINK_SECONDS, ELECTION_SECONDS, STALL_SECONDS
-from deskraft.node.raft.membership import ConfigurationAt, birth
+from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
 from deskraft.node.runtime import keepalive
 from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS, SKIP_SECONDS, Keepalive
 from deskraft.node.storage.disk_watch import HEARD_SECONDS, PROBE_SECONDS
@@ -26,7 +26,7 @@ __all__ = ["real_clock_afterwards", "trio"]
 @pytest.mark.parametrize("members", [1, 2, 3, 5])
 def test_a_read_needs_no_tick(members: int) -> None:
     table = Table(members)
-    table.born()
+    table.bootstrapped()
     for seat in table.nodes.values():
         assert seat.alive.is_idle()
         seat.alive.read(1)
@@ -37,7 +37,7 @@ def test_a_read_needs_no_tick(members: int) -> None:
 
 def test_a_leader_is_not_idle_while_a_question_waits_for_its_round() -> None:
     table = Table(5)
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadProof)
     for node_id in ("n2", "n3"):
         table.core(node_id).read(1)
@@ -49,7 +49,7 @@ def test_a_leader_is_not_idle_while_a_question_waits_for_its_round() -> None:
 
 def test_a_follower_is_not_idle_when_an_election_is_near() -> None:
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     table.isolate("n1")
     table.core("n2").peer_silent("n1")
     assert not table.core("n2").is_idle()
@@ -94,7 +94,7 @@ def test_a_keepalive_counts_only_from_the_leader_and_between_turns() -> None:
 
 
 def test_keepalives_neither_delay_the_disk_probe_nor_pass_a_hung_disk() -> None:
-    bench = Bench(birth=ConfigurationAt(0, birth({"n1": ("n1:1", "n1:2")})))
+    bench = Bench(initial_configuration=ConfigurationAt(0, bootstrap_configuration({"n1": ("n1:1", "n1:2")})))
     for _ in range(10):
         bench.pass_time(0.5)
         bench.sync()
@@ -123,7 +123,7 @@ async def test_members_rest_and_then_replace_their_leader(
 
     monkeypatch.setattr(Keepalive, "heard", noting)
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await until(lambda: len(senders) > 3, "keepalives")
     silent = senders[-1]
     trio.members[silent]._driver.pipeline.stop()  # its links stay up
@@ -152,7 +152,7 @@ def test_keepalives_do_not_delay_the_election_after_a_broken_link() -> None:
 
 async def test_rare_probes_do_not_keep_a_follower_ready_without_its_leader(trio: Trio) -> None:
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     member = next(each for each in trio.members.values() if not each._driver.core.guard.leading)
     now = time.monotonic()
     member._driver.core.elections.leader_heard(now)

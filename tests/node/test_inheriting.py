@@ -13,7 +13,7 @@ __all__ = ["real_clock_afterwards"]
 
 def behind(table: Table) -> tuple[str, str]:
     """A leader and a follower that nothing has reached since the birth."""
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.isolate("n3")
     assert table.execute("n1", 5, register("ann"), key="k").ok
     return leader.node_id, "n3"

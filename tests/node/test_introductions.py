@@ -18,9 +18,9 @@ from scripts.tools.members.mesh import (
     STRANGER,
     WELCOME,
     Net,
-    answer_bytes,
     hello_bytes,
-    said_before_closing,
+    read_until_closed,
+    response_bytes,
     until,
 )
 from scripts.tools.ports import free_port
@@ -82,16 +82,16 @@ async def test_a_forged_refusal_is_not_believed(net: Net, forgery: str) -> None:
     """A member stops for a refusal, so it must be of its own listener and of now: not invented, repeated or changed on the way."""
     secret = Keyring(LINES[:1])
     others = hello_bytes()[2:-32]  # another hello, that was truly refused
-    repeated = answer_bytes(secret, others, STRANGER)
+    repeated = response_bytes(secret, others, STRANGER)
     tries = 0
 
     async def forger(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         nonlocal tries
         heard = await reader.read(4096)
-        true = answer_bytes(secret, heard[2:-32], WELCOME)
+        true = response_bytes(secret, heard[2:-32], WELCOME)
         writer.write(
             {
-                "invented": answer_bytes(Keyring(LINES[1:2]), heard[2:-32], STRANGER),
+                "invented": response_bytes(Keyring(LINES[1:2]), heard[2:-32], STRANGER),
                 "repeated": repeated,
                 "changed": true[:-33] + bytes([true[-33] ^ 1]) + true[-32:],
                 "too long": (MAX_ANSWER_BYTES + 1).to_bytes(2, "little") + bytes(40),
@@ -116,7 +116,7 @@ async def test_a_true_refusal_is_believed(net: Net) -> None:
 
     async def listener(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         heard = await reader.read(4096)
-        writer.write(answer_bytes(Keyring(LINES[:1]), heard[2:-32], STRANGER))
+        writer.write(response_bytes(Keyring(LINES[:1]), heard[2:-32], STRANGER))
         with suppress(ConnectionError):
             await reader.read(4096)
         writer.close()
@@ -133,9 +133,9 @@ async def test_a_recorded_hello_has_no_effect(net: Net) -> None:
     one = await net.end("n1")
     reader, writer = await net.stranger()
     writer.write(hello_bytes(sender="n8"))
-    said = await said_before_closing(reader)
+    response = await read_until_closed(reader)
     writer.close()
-    assert 64 < len(said) <= 2 + MAX_ANSWER_BYTES + 32
+    assert 64 < len(response) <= 2 + MAX_ANSWER_BYTES + 32
     assert not one.accepted
     assert "n8" not in one.mesh._dialling
     assert not one.silent
@@ -159,11 +159,11 @@ async def test_a_judgement_that_changes_during_the_handshake_counts(net: Net) ->
     """The welcome has been said, the first frame has not come, and the configuration changes in between: the link does not come up."""
     one = await net.end("n1")
     proxy = await net.proxy("n1")
-    judged = one.mesh.party.judge
+    checked = one.mesh.party.check_admission
     verdicts = [WELCOME, STRANGER]
     one.mesh.party = dataclasses.replace(
         one.mesh.party,
-        judge=lambda who: verdicts.pop(0) if verdicts and who.member_id == "n2" else judged(who),
+        check_admission=lambda who: verdicts.pop(0) if verdicts and who.member_id == "n2" else checked(who),
     )
     two = await net.end("n2", through={"n1": proxy})
     await until(lambda: two.ups == 2 and one.accepted)

@@ -24,7 +24,7 @@ from deskraft.node.member import Member
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft.membership import Change
 from deskraft.node.raft.program import Program
-from deskraft.node.replica import NoRoomError, OutcomeUnknownError, UnavailableError
+from deskraft.node.replica import DiskFullError, OutcomeUnknownError, UnavailableError
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage import disk as disk_module
 from deskraft.node.storage.disk import Disk
@@ -32,7 +32,7 @@ from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.versions import VERSION
-from scripts.tools.members.harness import BIRTH, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, register
 from scripts.tools.ports import free_ports
 
 BOUND_SECONDS = 20.0
@@ -95,8 +95,8 @@ class Trio:
                     )
                 await asyncio.sleep(0.01)
 
-    async def born(self) -> None:
-        assert (await self.execute(next(iter(self.members)), BIRTH)).ok
+    async def bootstrapped(self) -> None:
+        assert (await self.execute(next(iter(self.members)), BOOTSTRAP_COMMAND)).ok
 
     async def equal(self) -> None:
         def same() -> bool:
@@ -138,7 +138,7 @@ async def snapshotting(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Async
 async def test_every_member_writes_and_reads(trio: Trio) -> None:
     """Through each member; what one acknowledged, a read index on every other one shows at once."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     for number in range(9):
         writer, reader = f"n{number % 3 + 1}", f"n{(number + 1) % 3 + 1}"
         outcome = await trio.execute(writer, register(f"user{number}"))
@@ -166,7 +166,7 @@ async def test_every_member_writes_and_reads(trio: Trio) -> None:
 async def test_who_waited_in_vain_leaves_nothing_behind(trio: Trio) -> None:
     """Open streams ask again and again, also of a cluster in which nothing happens for days."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     member = trio.members["n1"]
     for _ in range(5):
         with pytest.raises(UnavailableError):
@@ -177,7 +177,7 @@ async def test_who_waited_in_vain_leaves_nothing_behind(trio: Trio) -> None:
 async def test_many_commands_at_once_are_each_carried_out_once(trio: Trio) -> None:
     """Through all members together, each with an outcome of its own; they share entries."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     before = trio.members["n1"].applied_index
     outcomes = await asyncio.gather(
         *(trio.execute(f"n{number % 3 + 1}", register(f"user{number}")) for number in range(300))
@@ -194,7 +194,7 @@ async def test_a_snapshot_is_written_though_the_last_one_is_still_clearing_up(
 ) -> None:
     """The file that is there already lacks what came while it was written, and nobody else will write another."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     member = trio.members["n1"]
     disk = member._driver._disk
     publish, drop_old = snapshot_files.SnapshotWriter.publish, data_directory.drop_old
@@ -231,7 +231,7 @@ async def test_a_snapshot_is_written_though_the_last_one_is_still_clearing_up(
 async def test_a_graceful_stop_hands_leadership_over(trio: Trio) -> None:
     """The others have a leader before the one that stops is gone, and no command given meanwhile is lost."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     old = trio.leader()
     assert old is not None
     others = [node_id for node_id in trio.members if node_id != old.node_id]
@@ -254,7 +254,7 @@ async def test_a_graceful_stop_hands_leadership_over(trio: Trio) -> None:
 async def test_a_restart_keeps_everything(trio: Trio) -> None:
     """All members stop and start again: the same state, and the idempotency keys with it."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     for number in range(30):
         assert (await trio.execute("n1", register(f"user{number}"))).ok
     digest, term = await trio.final_digest(), trio.members["n1"].status().term
@@ -274,7 +274,7 @@ async def test_a_restart_keeps_everything(trio: Trio) -> None:
 async def test_without_a_majority_nothing_is_confirmed(trio: Trio) -> None:
     """One of three alone: reads are unavailable, commands are unavailable or unknown, within their time; later all goes on."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await trio.equal()
     leader = trio.leader()
     assert leader is not None
@@ -314,24 +314,24 @@ async def test_members_whose_disks_fill_together_go_on_without_growing(
     monkeypatch.setattr(disk_module.RealDisk, "free_bytes", lambda _: free_bytes)
     monkeypatch.setattr(pipeline_module, "MEASURE_SECONDS", 0.02)
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await trio.equal()
     members = list(trio.members.values())
 
-    def all_say(low: bool) -> bool:
+    def all_report(low: bool) -> bool:
         return all(each.disk_low == low for member in members for each in member.status().members)
 
-    async def ask(member: Member, command: Command) -> Outcome:
+    async def request(member: Member, command: Command) -> Outcome:
         return await member.execute(
             command, scope="x", key="one", fingerprint=b"f", session_id="", timeout_seconds=5.0
         )
 
-    assert all_say(low=False)
+    assert all_report(low=False)
     free_bytes = 1 << 20
-    await until(lambda: all_say(low=True), "all know of all disks")
+    await until(lambda: all_report(low=True), "all know of all disks")
     for member in members:
-        with pytest.raises(NoRoomError):
-            await ask(member, register("grows"))
+        with pytest.raises(DiskFullError):
+            await request(member, register("grows"))
         assert (await trio.execute(member.node_id, CancelBooking("b"))).code == "unauthenticated"
         await member.read_index(5.0)
         with pytest.raises(UnavailableError, match="1 MiB left, and a snapshot waits until there are 32"):
@@ -343,15 +343,15 @@ async def test_members_whose_disks_fill_together_go_on_without_growing(
             False,
         )
     free_bytes = 1 << 40
-    await until(lambda: all_say(low=False), "all have room")
-    assert (await ask(members[0], register("grows"))).ok
+    await until(lambda: all_report(low=False), "all have room")
+    assert (await request(members[0], register("grows"))).ok
 
 
 async def test_snapshots_are_written_and_old_files_go(snapshotting: Trio) -> None:
     """With the log they bound the disk; a restart from them has everything."""
     trio = snapshotting
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await write_some(trio, 120, "user")
     await until(
         lambda: all(member.statistics().snapshots_written >= 3 for member in trio.members.values()),
@@ -384,7 +384,7 @@ async def test_a_member_that_was_away_gets_a_snapshot(snapshotting: Trio, emptie
     """
     trio = snapshotting
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     away = next(node_id for node_id, member in trio.members.items() if member is not trio.leader())
     await trio.equal()
     await trio.stop(away)
@@ -440,7 +440,7 @@ async def test_a_disk_error_stops_the_member_and_confirms_nothing(
 ) -> None:
     """`failed` says why; what was pending ends as unknown; the others go on; after a repair and a restart it converges."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await trio.equal()
     leader = trio.leader()
     assert leader is not None
@@ -506,7 +506,7 @@ async def test_a_taken_port_is_an_error_and_leaves_nothing_behind(trio: Trio) ->
 async def test_a_corrupt_journal_stops_the_start(trio: Trio) -> None:
     """A flipped byte in the middle of what was synced: the message names the file, and nothing is changed."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     for number in range(10):
         assert (await trio.execute("n1", register(f"user{number}"))).ok
     await trio.stop("n1")
@@ -528,7 +528,7 @@ async def test_what_was_certainly_not_executed_is_not_called_unknown(trio: Trio)
         await asyncio.sleep(delay)
         try:
             await trio.members["n1"].execute(
-                BIRTH, scope="x", key=None, fingerprint=b"", session_id="", timeout_seconds=0.2
+                BOOTSTRAP_COMMAND, scope="x", key=None, fingerprint=b"", session_id="", timeout_seconds=0.2
             )
         except (UnavailableError, OutcomeUnknownError) as error:
             return type(error).__name__
@@ -542,17 +542,17 @@ async def test_an_unexpected_error_of_the_core_stops_the_member(
 ) -> None:
     """An assertion that fails in a turn is a contradiction like any other: `failed` says so, and the others go on."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     victim = trio.leader()
     assert victim is not None
-    step = core_module.Core.step
+    step = core_module.Core.tick
 
     def broken(core: core_module.Core) -> None:
         if core.node_id == victim.node_id:
             raise AssertionError("a contradiction")
         step(core)
 
-    monkeypatch.setattr(core_module.Core, "step", broken)
+    monkeypatch.setattr(core_module.Core, "tick", broken)
     async with asyncio.timeout(3.0):
         assert "a contradiction" in await asyncio.shield(victim.failed)
 
@@ -560,7 +560,7 @@ async def test_an_unexpected_error_of_the_core_stops_the_member(
 async def test_a_member_that_stands_still_answers_in_time(trio: Trio) -> None:
     """While a snapshot is being installed no turn is taken: what was asked has its own limit all the same, and was certainly not executed."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     member = trio.members["n1"]
     await until(lambda: member.state.version == VERSION, "a leader has nothing to ask for by itself")
     member._driver.pipeline.halted = True
@@ -585,7 +585,7 @@ async def test_a_member_whose_disk_hangs_refuses_and_ends(
 ) -> None:
     """Another one leads, what rests on the disk is refused at once, and `stop` leaves the write that never returns behind."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     leader = trio.leader()
     assert leader is not None
     answers = threading.Event()
@@ -627,7 +627,7 @@ async def test_a_request_that_breaks_the_core_ends_the_member(
 ) -> None:
     """The error must not be left to whoever asked: the core may be half changed."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
 
     def broken(*_: object) -> None:
         raise AssertionError("a contradiction")
@@ -645,7 +645,7 @@ async def test_a_snapshot_that_cannot_be_written_stops_the_member(
     """A failed sync of a snapshot is a failed disk: no half file gets a name, and a restart has everything."""
     trio = snapshotting
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     sync = disk_module.RealFile.sync
     broken = trio.folder / "n2"
 
@@ -671,7 +671,7 @@ async def test_a_node_whose_clock_is_behind_sends_a_command_again_in_time(
 ) -> None:
     """A suspended virtual machine wakes with all its clocks behind, so its first deadline is already over by log time."""
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await trio.final_digest()
     follower = next(member for member in trio.members.values() if member is not trio.leader())
     core = follower._driver.core

@@ -21,25 +21,25 @@ from deskraft.node.raft.membership import (
     RefusedChangeError,
     Verdict,
     changed,
-    judge,
+    check_admission,
     pinned,
 )
-from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
 
 __all__ = ["real_clock_afterwards"]
 
 
-def founded(members: int = 3) -> tuple[Table, Core]:
+def bootstrapped(members: int = 3) -> tuple[Table, Core]:
     table = Table(members)
     table.maintains_links = True
-    return table, table.born("n1")
+    return table, table.bootstrapped("n1")
 
 
 def add(member_id: str) -> Change:
     return Change("add", member_id, f"{member_id}:7000", f"{member_id}:8000")
 
 
-def ask(table: Table, kind: ChangeKind, member_id: str, through: str = "n1", seconds: float = 3.0) -> str:
+def request(table: Table, kind: ChangeKind, member_id: str, through: str = "n1", seconds: float = 3.0) -> str:
     change = add(member_id) if kind == "add" else Change(kind, member_id)
     return table.change(through, change, seconds).code
 
@@ -50,7 +50,7 @@ def voters(core: Core) -> tuple[str, ...]:
 
 def joined(table: Table, member_id: str, *, wants_vote: bool = True) -> Core:
     """Add a member and let it catch up (and be promoted when it wants a vote)."""
-    assert ask(table, "add", member_id) == ""
+    assert request(table, "add", member_id) == ""
     core = table.join(member_id, "n1", wants_vote=wants_vote)
     assert table.run(5.0, lambda: (member_id in voters(core)) == wants_vote and table.agreed())
     return core
@@ -61,9 +61,9 @@ def joined(table: Table, member_id: str, *, wants_vote: bool = True) -> Core:
 
 def test_the_first_leader_writes_down_whose_disks_they_are() -> None:
     """Before anything that a client asked for, and with all voters, when all have come."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     placed = leader.applied_membership
-    assert placed.configuration.founded
+    assert placed.configuration.has_cluster_id
     assert [member.incarnation for member in placed.configuration.members] == [
         f"disk of n{n}" for n in (1, 2, 3)
     ]
@@ -82,7 +82,7 @@ def test_a_voter_that_went_before_it_was_met_is_written_down_when_it_comes() -> 
     table.crash("n3")
     for core in table.cores():
         del core.introductions["n3"]  # as if it had never been here
-    assert table.execute("n1", 4, BIRTH).ok
+    assert table.execute("n1", 4, BOOTSTRAP_COMMAND).ok
     assert leader.journal.membership.configuration.by_id["n3"].incarnation == ""
     assert not leader.counts("n3")
     table.restart("n3")
@@ -100,18 +100,18 @@ def test_a_cluster_is_born_only_when_all_have_met() -> None:
     table.maintains_links = True
     table.crash("n3")
     assert not table.run(5.0, lambda: table.leader() is not None)
-    assert table.core("n1").birth.awaits() == ["n3"]
+    assert table.core("n1").bootstrap_check.awaits() == ["n3"]
     table.restart("n3")
     assert table.run(3.0, lambda: table.leader() is not None)
 
 
 def test_a_replaced_and_a_wiped_disk_do_not_begin_an_empty_cluster() -> None:
     """One was replaced and has nothing yet, the other was lost just now: cut off from the rest they are two empty disks of three."""
-    table, _ = founded()
+    table, _ = bootstrapped()
     table.crash("n3")
     table.wipe("n3")
     table.run(2.0)
-    assert ask(table, "replace", "n3") == ""
+    assert request(table, "replace", "n3") == ""
     table.crash("n1")
     table.wipe("n1")
     table.isolate("n2")
@@ -125,10 +125,10 @@ def test_a_replaced_and_a_wiped_disk_do_not_begin_an_empty_cluster() -> None:
 
 def test_who_has_not_heard_that_it_votes_elects_all_the_same() -> None:
     """The promotion is committed without the promoted one; the leader dies; the rest need its vote."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     learner = joined(table, "n4", wants_vote=False)
     table.hold = lambda _a, b, message: b == "n4" and isinstance(message, m.AppendEntries)
-    assert ask(table, "promote", "n4") == ""
+    assert request(table, "promote", "n4") == ""
     assert learner.role == "learner"
     table.crash("n1")
     assert table.run(5.0, lambda: (new := table.leader()) is not None and new is not leader)
@@ -136,8 +136,8 @@ def test_who_has_not_heard_that_it_votes_elects_all_the_same() -> None:
 
 def test_two_wiped_of_three_do_not_found_the_cluster_anew() -> None:
     """The third tells them: they stop, and nothing that was acknowledged is replaced by an empty cluster."""
-    table, leader = founded()
-    founding = leader.applied_membership.configuration.founding
+    table, leader = bootstrapped()
+    cluster_id = leader.applied_membership.configuration.founding
     for node_id in ("n2", "n3"):
         table.crash(node_id)
         table.wipe(node_id)
@@ -145,7 +145,7 @@ def test_two_wiped_of_three_do_not_found_the_cluster_anew() -> None:
         table.restart(node_id)
     assert table.run(3.0, lambda: all(table.nodes[node_id].core is None for node_id in ("n2", "n3")))
     assert "a different disk" in table.nodes["n2"].failed
-    assert table.core("n1").applied_membership.configuration.founding == founding
+    assert table.core("n1").applied_membership.configuration.founding == cluster_id
 
 
 # One wiped member.
@@ -153,7 +153,7 @@ def test_two_wiped_of_three_do_not_found_the_cluster_anew() -> None:
 
 def test_a_wiped_member_is_refused_and_stops_until_it_is_replaced() -> None:
     """Invariant 7. Afterwards it learns everything, and votes again by itself."""
-    table, _ = founded()
+    table, _ = bootstrapped()
     assert table.execute("n1", 5, register("one")).ok
     table.crash("n3")
     table.wipe("n3")
@@ -161,7 +161,7 @@ def test_a_wiped_member_is_refused_and_stops_until_it_is_replaced() -> None:
     assert table.run(3.0, lambda: table.nodes["n3"].core is None)
     assert "cluster replace n3" in table.nodes["n3"].failed
     assert not any(leader == "n3" for leader in table.leaders.values())
-    assert ask(table, "replace", "n3") == ""
+    assert request(table, "replace", "n3") == ""
     assert voters(table.core("n1")) == ("n1", "n2")
     core = table.restart("n3")
     assert table.run(5.0, lambda: voters(core) == ("n1", "n2", "n3") and table.agreed())
@@ -170,11 +170,11 @@ def test_a_wiped_member_is_refused_and_stops_until_it_is_replaced() -> None:
 
 def test_a_disk_that_was_given_up_does_not_take_its_seat_again() -> None:
     """What is left of its old connection may still be read when the seat is open; only another disk may come."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     table.isolate("n3")
     table.run(2.0)
     assert "n3" in leader.present, "nobody has noticed that the connection is gone"
-    assert ask(table, "replace", "n3") == ""
+    assert request(table, "replace", "n3") == ""
     table.heal()
     assert table.run(3.0, lambda: table.nodes["n3"].core is None)
     assert "a different disk" in table.nodes["n3"].failed
@@ -198,7 +198,7 @@ def test_no_disk_that_was_ever_given_up_is_welcome_again() -> None:
         configuration = changed(configuration, Change("replace", "n2"))
         placed = ConfigurationAt(9 + number, configuration)
         for old in range(number + 1):
-            assert judge(placed, placed, introduced(str(old))).code == "other-disk"
+            assert check_admission(placed, placed, introduced(str(old))).code == "other-disk"
             assert pinned(configuration, {"n2": introduced(str(old))}, "") == configuration
         configuration = pinned(configuration, {"n2": introduced(str(number + 1))}, "")
     assert configuration.by_id["n2"].incarnation == str(MAX_GIVEN_UP)
@@ -208,7 +208,7 @@ def test_no_disk_that_was_ever_given_up_is_welcome_again() -> None:
 
 def test_a_replacement_that_is_asked_for_again_spares_the_new_disk() -> None:
     """The first answer was lost, and the new disk has come meanwhile: the request names the disk that it gives up."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     lost = Change("replace", "n3", disk="disk of n3")
     table.crash("n3")
     table.wipe("n3")
@@ -224,7 +224,7 @@ def test_a_replacement_that_is_asked_for_again_spares_the_new_disk() -> None:
 
 def test_a_vote_and_a_copy_of_another_disk_do_not_count() -> None:
     """A wiped member whose links stand all the same gets its leader nothing."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     table.isolate("n1", "n2")
     other = table.core("n2")
     impostor = leader.introduction()
@@ -246,17 +246,17 @@ def test_a_vote_and_a_copy_of_another_disk_do_not_count() -> None:
 
 def test_a_newcomer_is_not_stopped_by_one_who_lags_behind() -> None:
     """Who refuses may not have heard of the configuration that lets us in."""
-    table, _ = founded(5)
+    table, _ = bootstrapped(5)
     table.crash("n5")
     table.isolate("n4")
-    assert ask(table, "replace", "n5") == ""
+    assert request(table, "replace", "n5") == ""
     table.wipe("n5")
     stale = table.core("n4")
     core = table.nodes["n5"].boot()
     table.heal()
     table.cut(("n1", "n4"), ("n2", "n4"), ("n3", "n4"))
-    assert stale.judge(core.introduction()).code == "other-disk"
-    assert not stale.judge(core.introduction()).final
+    assert stale.check_admission(core.introduction()).code == "other-disk"
+    assert not stale.check_admission(core.introduction()).final
     for other in ("n1", "n2", "n3", "n5"):
         for way in ((other, "n5"), ("n5", other)):
             table.blocked.discard(way)
@@ -268,18 +268,18 @@ def test_a_newcomer_is_not_stopped_by_one_who_lags_behind() -> None:
 
 def test_one_who_has_it_in_its_log_outweighs_one_who_lags_behind() -> None:
     """Seed 2011667530: the others had begun anew and did not know yet how much of their logs was committed."""
-    table, _ = founded(5)
+    table, _ = bootstrapped(5)
     table.isolate("n4")
     table.crash("n5")
-    assert ask(table, "replace", "n5") == ""
+    assert request(table, "replace", "n5") == ""
     table.wipe("n5")
     core = table.nodes["n5"].boot()
     newest = table.core("n1").journal.membership
     stale = table.core("n4").applied_membership
     assert newest.index > stale.index
-    behind = judge(stale, stale, core.introduction())
+    behind = check_admission(stale, stale, core.introduction())
     assert (behind.code, behind.final, behind.index) == ("other-disk", True, stale.index)
-    vouching = judge(newest, stale, core.introduction())
+    vouching = check_admission(newest, stale, core.introduction())
     assert (vouching.code, vouching.index) == ("", newest.index)
     for order in ([behind, vouching], [vouching, behind]):
         greetings = Admission()
@@ -296,7 +296,7 @@ def test_one_who_has_it_in_its_log_outweighs_one_who_lags_behind() -> None:
 
 
 def test_three_become_five_and_three_again() -> None:
-    table, _ = founded()
+    table, _ = bootstrapped()
     for member_id in ("n4", "n5"):
         joined(table, member_id)
     assert voters(table.core("n3")) == ("n1", "n2", "n3", "n4", "n5")
@@ -308,7 +308,7 @@ def test_three_become_five_and_three_again() -> None:
     table.restart("n2")
     assert table.run(5.0, table.agreed)
     for member_id in ("n4", "n5"):
-        assert ask(table, "remove", member_id) == ""
+        assert request(table, "remove", member_id) == ""
         node = table.nodes[member_id]
         assert table.run(5.0, lambda node=node: node.core is None)  # type: ignore[misc]  # a bound default
         assert "was removed" in table.nodes[member_id].failed
@@ -318,7 +318,7 @@ def test_three_become_five_and_three_again() -> None:
 
 def test_a_learner_follows_and_does_not_count() -> None:
     """Its acknowledgements commit nothing, it never stands for election, and it stays one when it was meant to."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     learner = joined(table, "n4", wants_vote=False)
     assert learner.role == "learner"
     assert leader.guard.match_index("n4") == leader.journal.last_index
@@ -335,7 +335,7 @@ def test_a_learner_follows_and_does_not_count() -> None:
 
 
 def test_a_learner_serves_linearizable_reads_and_forwards_writes() -> None:
-    table, _ = founded()
+    table, _ = bootstrapped()
     joined(table, "n4", wants_vote=False)
     node = table.nodes["n4"]
     assert table.execute("n4", 9, register("through a learner")).ok
@@ -345,18 +345,18 @@ def test_a_learner_serves_linearizable_reads_and_forwards_writes() -> None:
 
 
 def test_a_learner_is_not_promoted_before_it_has_caught_up() -> None:
-    table, _ = founded()
-    assert ask(table, "add", "n4") == ""
-    assert ask(table, "promote", "n4") == "not-caught-up", "nobody has come yet"
+    table, _ = bootstrapped()
+    assert request(table, "add", "n4") == ""
+    assert request(table, "promote", "n4") == "not-caught-up", "nobody has come yet"
     table.join("n4", "n1", wants_vote=False)
     table.hold = lambda _a, b, message: b == "n4" and isinstance(message, m.AppendEntries)
     table.run(1.0)
     for number in range(120):
         assert table.execute("n1", 300 + number, register(f"user{number}")).ok
-    assert ask(table, "promote", "n4") == "not-caught-up"
+    assert request(table, "promote", "n4") == "not-caught-up"
     table.hold = lambda *_: False
     assert table.run(3.0, table.agreed)
-    assert ask(table, "promote", "n4") == ""
+    assert request(table, "promote", "n4") == ""
     assert voters(table.core("n4")) == ("n1", "n2", "n3", "n4")
 
 
@@ -364,8 +364,8 @@ def test_a_learner_is_not_promoted_before_it_has_caught_up() -> None:
 
 
 def test_the_leader_hands_over_before_it_is_removed() -> None:
-    table, leader = founded()
-    assert ask(table, "remove", leader.node_id, through="n2") == ""
+    table, leader = bootstrapped()
+    assert request(table, "remove", leader.node_id, through="n2") == ""
     assert table.run(3.0, lambda: table.nodes["n1"].core is None)
     assert "was removed" in table.nodes["n1"].failed
     assert voters(table.core("n2")) == ("n2", "n3")
@@ -373,20 +373,20 @@ def test_the_leader_hands_over_before_it_is_removed() -> None:
 
 
 def test_what_would_lose_the_quorum_is_refused() -> None:
-    table, _ = founded()
+    table, _ = bootstrapped()
     table.crash("n3")
     table.run(2.0)
-    assert ask(table, "remove", "n2") == "would-lose-quorum"
-    assert ask(table, "replace", "n2") == "would-lose-quorum"
-    assert ask(table, "remove", "n3") == "", "the dead one may go"
+    assert request(table, "remove", "n2") == "would-lose-quorum"
+    assert request(table, "replace", "n2") == "would-lose-quorum"
+    assert request(table, "remove", "n3") == "", "the dead one may go"
 
 
 def test_a_removed_member_cannot_come_back_by_itself() -> None:
     """It missed its removal, and everybody refuses it."""
-    table, _ = founded()
+    table, _ = bootstrapped()
     table.crash("n3")
     table.run(2.0)
-    assert ask(table, "remove", "n3") == ""
+    assert request(table, "remove", "n3") == ""
     table.restart("n3")
     assert table.run(3.0, lambda: table.nodes["n3"].core is None)
     assert "was removed" in table.nodes["n3"].failed
@@ -394,12 +394,12 @@ def test_a_removed_member_cannot_come_back_by_itself() -> None:
 
 def test_a_removed_member_that_is_added_again_goes_on_with_its_disk() -> None:
     """As after a long absence: it has forgotten nothing, so it learns what it lacks, and then it votes."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     table.crash("n3")
     table.run(2.0)
-    assert ask(table, "remove", "n3") == ""
+    assert request(table, "remove", "n3") == ""
     table.execute("n1", 90, register("ann"))
-    assert ask(table, "add", "n3") == ""
+    assert request(table, "add", "n3") == ""
     assert voters(leader) == ("n1", "n2")
     core = table.restart("n3")
     assert core.journal.last_index > 1, "the old disk"
@@ -409,12 +409,12 @@ def test_a_removed_member_that_is_added_again_goes_on_with_its_disk() -> None:
 
 
 def test_an_unknown_member_and_its_like_are_refused() -> None:
-    table, _ = founded()
-    assert ask(table, "remove", "n9") == "unknown-member"
-    assert ask(table, "promote", "n9") == "unknown-member"
+    table, _ = bootstrapped()
+    assert request(table, "remove", "n9") == "unknown-member"
+    assert request(table, "promote", "n9") == "unknown-member"
     assert table.change("n1", Change("add", "n3", "elsewhere:1", "elsewhere:2")).code == "member-exists"
     assert table.change("n1", Change("add", "n4", "n3:7000", "n4:8000")).code == "address-taken"
-    assert ask(table, "add", "n3") == "", "it is so already"
+    assert request(table, "add", "n3") == "", "it is so already"
 
 
 # One at a time.
@@ -422,7 +422,7 @@ def test_an_unknown_member_and_its_like_are_refused() -> None:
 
 def test_a_second_change_waits_for_the_first() -> None:
     """H13: two at once let two majorities exist that do not meet."""
-    table, leader = founded(5)
+    table, leader = bootstrapped(5)
     table.isolate("n1")
     node = table.nodes["n1"]
     leader.change(1, Change("remove", "n5"))
@@ -436,7 +436,7 @@ def test_a_second_change_waits_for_the_first() -> None:
 
 def test_a_change_that_finds_its_leader_gone_is_not_called_done() -> None:
     """The tick that would have put it into the log noticed that leadership is gone (CheckQuorum): it is nowhere."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     before = leader.journal.membership
     table.isolate("n1")
     table.now += 1.2  # nothing was heard for that long, and nobody has looked yet
@@ -449,7 +449,7 @@ def test_a_change_that_finds_its_leader_gone_is_not_called_done() -> None:
 
 def test_a_fresh_leader_changes_nothing_before_an_entry_of_its_own() -> None:
     """Ongaro's note of 2015: a change of the last term may otherwise be undone by one that does not overlap with it."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendAnswer)
     table.crash("n1")
     assert table.run(3.0, lambda: (new := table.leader()) is not None and new is not leader)
@@ -463,7 +463,7 @@ def test_a_fresh_leader_changes_nothing_before_an_entry_of_its_own() -> None:
 
 def test_a_configuration_that_is_undone_does_not_count_any_more() -> None:
     """It counted from append on, on the leader that was cut off, and is truncated there."""
-    table, old = founded()
+    table, old = bootstrapped()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
     table.nodes["n1"].drain()
@@ -479,7 +479,7 @@ def test_a_configuration_that_is_undone_does_not_count_any_more() -> None:
 
 def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
     """A deposed leader holds it, uncommitted; the member that it removes leads now, and must be let in to undo it."""
-    table, old = founded()
+    table, old = bootstrapped()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
     table.nodes["n1"].drain()
@@ -488,7 +488,7 @@ def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
     table.cut(("n1", "n2"), ("n2", "n1"))
     assert table.run(5.0, lambda: (new := table.leader()) is not None and new is not old)
     if not table.leads("n3"):
-        assert ask(table, "transfer", "n3", through="n2") == ""
+        assert request(table, "transfer", "n3", through="n2") == ""
         assert table.run(3.0, lambda: table.leads("n3"))
     for a, b in (("n1", "n3"), ("n3", "n1")):
         table.disconnect(a, b)
@@ -500,7 +500,7 @@ def test_an_undone_removal_does_not_shut_out_the_leader_it_names() -> None:
 @pytest.mark.parametrize("survives", [True, False])
 def test_a_restart_with_an_uncommitted_configuration(survives: bool) -> None:
     """It is read back from the journal before the first tick, and committed or undone like any other entry."""
-    table, old = founded()
+    table, old = bootstrapped()
     table.isolate("n1")
     old.change(1, Change("remove", "n3"))
     table.nodes["n1"].drain()
@@ -532,12 +532,12 @@ def test_a_restart_with_an_uncommitted_configuration(survives: bool) -> None:
 
 def test_applying_an_old_change_again_does_nothing() -> None:
     """The library carries out membership entries a second time when it applies them; a follower that lags would undo a newer one."""
-    table, leader = founded(5)
+    table, leader = bootstrapped(5)
     table.hold = lambda _a, b, message: b == "n2" and isinstance(message, m.AppendEntries)
     table.crash("n5")
     table.run(2.0)
-    assert ask(table, "remove", "n5") == ""
-    assert ask(table, "add", "n5") == ""
+    assert request(table, "remove", "n5") == ""
+    assert request(table, "add", "n5") == ""
     table.join("n5", "n1")
     assert table.run(5.0, lambda: "n5" in voters(leader))
     table.hold = lambda *_: False
@@ -547,8 +547,8 @@ def test_applying_an_old_change_again_does_nothing() -> None:
 
 def test_a_replaced_member_that_lives_gets_no_entry_before_its_seat_is_committed() -> None:
     """Alone with an entry that says it is no voter, and a longer log than all others, it would block every election."""
-    table, leader = founded()
-    assert ask(table, "replace", "n3") == "member-alive"
+    table, leader = bootstrapped()
+    assert request(table, "replace", "n3") == "member-alive"
     table.isolate("n3")
     table.run(2.0)
     table.hold = lambda a, b, message: isinstance(message, m.AppendEntries) and (a, b) == ("n1", "n2")
@@ -566,27 +566,27 @@ def test_a_replaced_member_that_lives_gets_no_entry_before_its_seat_is_committed
 
 
 def test_leadership_goes_to_whom_an_operator_names() -> None:
-    table, _ = founded(5)
+    table, _ = bootstrapped(5)
     for target in ("n4", "n2", "n5"):
-        assert ask(table, "transfer", target) == ""
+        assert request(table, "transfer", target) == ""
         assert table.run(2.0, lambda target=target: table.leads(target))  # type: ignore[misc]  # a bound default
         table.run(0.5)
-    assert ask(table, "transfer", "n9") == "unknown-member"
+    assert request(table, "transfer", "n9") == "unknown-member"
     table.crash("n3")
     table.run(2.0)
-    assert ask(table, "transfer", "n3") == "not-caught-up"
+    assert request(table, "transfer", "n3") == "not-caught-up"
     assert table.execute("n1", 9, register("goes on")).ok
 
 
 def test_a_member_whose_clock_is_wrong_is_not_asked_to_lead() -> None:
     """It would refuse: so nothing is held up for it, and the operator is told why."""
-    table, _ = founded(3)
+    table, _ = bootstrapped(3)
     leader = table.leader()
     assert leader is not None
     other = next(node_id for node_id in table.ids if node_id != leader.node_id)
     table.nodes[other].skew_ms = 60_000
     table.run(4.0)
-    assert ask(table, "transfer", other) == "wrong-clock"
+    assert request(table, "transfer", other) == "wrong-clock"
     assert not leader.draining
     assert table.execute(leader.node_id, 9, register("goes on")).ok
 
@@ -596,7 +596,7 @@ def test_a_member_whose_clock_is_wrong_is_not_asked_to_lead() -> None:
 
 def test_a_snapshot_of_the_past_holds_the_configuration_of_the_past() -> None:
     """Not the newest one, which may yet be undone."""
-    table, leader = founded()
+    table, leader = bootstrapped()
     applied = leader.applied_index
     table.isolate("n1")
     leader.change(1, Change("remove", "n3"))
@@ -606,15 +606,15 @@ def test_a_snapshot_of_the_past_holds_the_configuration_of_the_past() -> None:
 
 
 def test_a_member_with_a_newer_configuration_is_let_in_by_one_who_lags() -> None:
-    table, _ = founded()
+    table, _ = bootstrapped()
     table.isolate("n3")
     joined_core = None
-    assert ask(table, "add", "n4") == ""
+    assert request(table, "add", "n4") == ""
     joined_core = table.join("n4", "n1")
     assert table.run(5.0, lambda: "n4" in voters(joined_core))
     stale = table.core("n3")
     assert "n4" not in stale.journal.membership.configuration.by_id
-    assert stale.judge(joined_core.introduction()).code == ""
+    assert stale.check_admission(joined_core.introduction()).code == ""
     assert isinstance(stale.journal.membership, ConfigurationAt)
 
 

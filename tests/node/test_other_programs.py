@@ -17,7 +17,7 @@ async def test_a_rolling_restart_onto_other_rules_acknowledges_nothing(tmp_path:
     trio = Trio(tmp_path)
     try:
         await trio.start()
-        await trio.born()
+        await trio.bootstrapped()
         await trio.stop("n1")
         await trio.start("n1", program=Program("tomorrow's", 1, ("rules of tomorrow",)))
         alone = trio.members["n1"]

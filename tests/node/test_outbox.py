@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from deskraft.node.delivery import sink_scheduler as dispatch_module
-from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.monthly_report import month_at
 from deskraft.node.delivery.outbox import Abandon, Outbox
 from deskraft.node.delivery.sink_scheduler import LAZY_EVENTS, MAX_AHEAD, MAX_ATTEMPTS, MAX_WIDTH
@@ -71,10 +71,10 @@ def test_a_failing_event_holds_back_its_own_subject_only() -> None:
     world.cancel("b0")
     second = (world.state.index, 0)
 
-    def answer(delivery: Delivery) -> Result:
+    def respond(delivery: Delivery) -> Result:
         return Retry("HTTP 500") if delivery.place == first else Delivered()
 
-    desk = Desk(world, answer)
+    desk = Desk(world, respond)
     desk.run(2)
     assert desk.heard == [("hook", other)]
     assert set(world.state.outbox.held["hook"]) == {first, second}
@@ -185,11 +185,11 @@ def test_who_has_been_erased_is_named_to_no_sink_any_more() -> None:
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     named: list[str] = []
 
-    def answer(delivery: Delivery) -> Result:
-        named.extend(story_of(delivery.event).users)
+    def respond(delivery: Delivery) -> Result:
+        named.extend(to_public_event(delivery.event).users)
         return Delivered()
 
-    desk.answer = answer
+    desk.answer = respond
     desk.run(80)
     assert [place for _, place in desk.heard[:3]] == places
     assert named == []
@@ -201,7 +201,7 @@ def test_a_dead_sink_delays_no_other_and_its_memory_is_bounded(monkeypatch: pyte
     monkeypatch.setattr(rules, "MAX_HELD_EVENTS", 20)
     world = with_hooks("hanging", "failing", "away", "well")
 
-    def answer(delivery: Delivery) -> Result | str:
+    def respond(delivery: Delivery) -> Result | str:
         match delivery.sink.id:
             case "hanging":
                 return HANGS
@@ -211,14 +211,14 @@ def test_a_dead_sink_delays_no_other_and_its_memory_is_bounded(monkeypatch: pyte
                 return Retry("no route", away=True)
         return Delivered()
 
-    desk = Desk(world, answer)
+    desk = Desk(world, respond)
     for _ in range(60):
         for _ in range(12):
             book(world)
-        told = [row[:2] for row in world.state.feed.after(world.state.outbox.sinks["well"].cursor, 10**6)]
+        events = [row[:2] for row in world.state.feed.after(world.state.outbox.sinks["well"].cursor, 10**6)]
         desk.run(0.6)
         heard = {place for sink_id, place in desk.heard if sink_id == "well"}
-        assert {place for place in told if place in wanted(world, (0, 0))} <= heard
+        assert {place for place in events if place in wanted(world, (0, 0))} <= heard
         for dispatch in desk.outbox.dispatches.values():
             assert dispatch.in_flight <= MAX_WIDTH
             assert dispatch.kept <= 2 * MAX_AHEAD + 20 + MAX_WIDTH
@@ -242,7 +242,7 @@ def test_failing_events_of_one_account_do_not_stop_a_sink(
     outbox = world.state.outbox
     desk = Desk(
         world,
-        lambda sent: Retry("450") if "ann" in story_of(sent.event).users else Delivered(),
+        lambda sent: Retry("450") if "ann" in to_public_event(sent.event).users else Delivered(),
         wants={kind: lambda _sink, _position, event, _state: hasattr(event, "booking")},
     )
     desk.run(1)
@@ -286,7 +286,7 @@ def test_at_least_once_in_order_whoever_leads(data: st.DataObject) -> None:
     start = {sink_id: sink.cursor for sink_id, sink in world.state.outbox.sinks.items()}
     calm = False
 
-    def answer(delivery: Delivery) -> Result | str:
+    def respond(delivery: Delivery) -> Result | str:
         if calm:
             return Delivered()
         results: list[Result | str] = [
@@ -301,7 +301,7 @@ def test_at_least_once_in_order_whoever_leads(data: st.DataObject) -> None:
 
     desk = Desk(
         world,
-        answer,
+        respond,
         loses=lambda: not calm and rng.random() < 0.2,
         unheard=lambda: not calm and rng.random() < 0.2,
     )

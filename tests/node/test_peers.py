@@ -32,7 +32,7 @@ from deskraft.node.transport.handshake import (
     UnauthenticatedPeerError,
 )
 from deskraft.node.transport.mesh import MAX_UNAUTHENTICATED
-from scripts.tools.members.mesh import LINES, WELCOME, Net, hello_bytes, said_before_closing, until
+from scripts.tools.members.mesh import LINES, WELCOME, Net, hello_bytes, read_until_closed, until
 
 
 @pytest.fixture
@@ -135,9 +135,9 @@ async def test_a_stranger_receives_not_one_byte_and_is_closed(net: Net) -> None:
     async def knock(data: bytes) -> bytes:
         reader, writer = await net.stranger()
         writer.write(data)
-        said = await said_before_closing(reader)
+        response = await read_until_closed(reader)
         writer.close()
-        return said
+        return response
 
     answers = await asyncio.gather(*(knock(data) for data in WRONG_HELLOS.values()))
     assert dict(zip(WRONG_HELLOS, answers, strict=True)) == dict.fromkeys(WRONG_HELLOS, b"")
@@ -164,19 +164,19 @@ async def test_who_connects_and_dawdles_is_closed(net: Net) -> None:
 
     async def dawdle(data: bytes, drip: bool) -> int:
         reader, writer = await net.stranger()
-        closed = asyncio.get_running_loop().create_task(said_before_closing(reader))
+        closed = asyncio.get_running_loop().create_task(read_until_closed(reader))
         writer.write(data)
         while drip and not closed.done():
             with suppress(ConnectionError):
                 writer.write(b"\0")
                 await writer.drain()
             await asyncio.wait([closed], timeout=0.05)
-        said = await closed
+        response = await closed
         writer.close()
-        return len(said)
+        return len(response)
 
     true_hello = hello_bytes()
-    said = await asyncio.gather(
+    responses = await asyncio.gather(
         dawdle(b"", False),
         dawdle(true_hello[:20], False),
         dawdle((300).to_bytes(2, "little") + b"\x96", True),
@@ -184,8 +184,8 @@ async def test_who_connects_and_dawdles_is_closed(net: Net) -> None:
     )
     lasted = asyncio.get_running_loop().time() - began
     assert HANDSHAKE_SECONDS * 0.9 < lasted < HANDSHAKE_SECONDS + 3.0
-    assert list(said[:3]) == [0, 0, 0]
-    assert 64 < said[3] <= 2 + MAX_ANSWER_BYTES + 32, (
+    assert list(responses[:3]) == [0, 0, 0]
+    assert 64 < responses[3] <= 2 + MAX_ANSWER_BYTES + 32, (
         "who proved to know the secret gets the verdict, and no more"
     )
 
@@ -205,7 +205,7 @@ async def test_a_recorded_conversation_is_of_no_use(net: Net) -> None:
     count, accepted = len(one.received), list(one.accepted)
     reader, writer = await net.stranger()
     writer.write(recording)
-    await said_before_closing(reader)
+    await read_until_closed(reader)
     writer.close()
     assert len(one.received) == count
     assert one.accepted == accepted
@@ -231,7 +231,7 @@ async def test_a_recorded_hello_costs_no_memory(net: Net) -> None:
     writer.write((m.MAX_MESSAGE_BYTES).to_bytes(4, "little") + bytes(16))
     writer.write(bytes(6 << 20))
     most = 0
-    closed = asyncio.get_running_loop().create_task(said_before_closing(reader))
+    closed = asyncio.get_running_loop().create_task(read_until_closed(reader))
     while not closed.done():
         most = max([most, *(len(link._end._buffer) for link in one.mesh._unauthenticated)])
         await asyncio.wait([closed], timeout=0.01)
@@ -279,14 +279,14 @@ async def test_two_hundred_strangers_keep_no_member_out(net: Net) -> None:
     await until(lambda: not one.mesh._unauthenticated)
     assert one.downs == 0
 
-    async def said(reader: asyncio.StreamReader) -> bytes:
+    async def read_reported(reader: asyncio.StreamReader) -> bytes:
         # Whom the machine's own queue never let through is not closed either, so there is no end to wait for.
         with suppress(ConnectionError, TimeoutError):
             async with asyncio.timeout(0.2):
                 return await reader.read(1)
         return b""
 
-    assert not any(await asyncio.gather(*(said(reader) for reader, _ in [*strangers, *more])))
+    assert not any(await asyncio.gather(*(read_reported(reader) for reader, _ in [*strangers, *more])))
 
 
 class Malice:
@@ -303,7 +303,7 @@ async def test_a_pickle_does_nothing(net: Net, tmp_path: Path) -> None:
     one, two = await net.end("n1"), await net.end("n2")
     reader, writer = await net.stranger()
     writer.write(len(bomb).to_bytes(4, "big") + bomb + bytes(600))
-    assert await said_before_closing(reader) == b""
+    assert await read_until_closed(reader) == b""
     writer.close()
     await until(lambda: "n1" in two.up)
     two.send("n1", bomb)

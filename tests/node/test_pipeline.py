@@ -18,7 +18,7 @@ from deskraft.node.raft import consistency_check, engine
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.log import NO_OP, Entry
-from deskraft.node.raft.membership import ConfigurationAt, Introduction, birth
+from deskraft.node.raft.membership import ConfigurationAt, Introduction, bootstrap_configuration
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk_space import LAST_SEGMENTS, MEASURE_SECONDS, WARN_AGAIN_SECONDS
 from deskraft.node.storage.disk_watch import LIMITS, Limits
@@ -26,7 +26,7 @@ from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
 from deskraft.node.storage.wal import frame_size_bytes
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.state import State
-from scripts.tools.members.harness import BIRTH as BIRTH_COMMAND
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND as FIRST_COMMAND
 from scripts.tools.members.harness import envelope, real_clock_afterwards
 from scripts.tools.members.virtual import SteppedMember
 from scripts.tools.simulator.disk import SimDisk
@@ -34,7 +34,9 @@ from scripts.tools.simulator.disk import SimDisk
 __all__ = ["real_clock_afterwards"]
 
 IDS = ("n1", "n2", "n3")
-BIRTH = ConfigurationAt(0, birth({node_id: (f"{node_id}:1", f"{node_id}:2") for node_id in IDS}))
+BOOTSTRAP_COMMAND = ConfigurationAt(
+    0, bootstrap_configuration({node_id: (f"{node_id}:1", f"{node_id}:2") for node_id in IDS})
+)
 LEADER = "n2"
 
 
@@ -48,11 +50,11 @@ class Bench(SteppedMember):
         self,
         segment_bytes: int = 64 << 10,
         limits: Limits = LIMITS,
-        birth: ConfigurationAt = BIRTH,
+        initial_configuration: ConfigurationAt = BOOTSTRAP_COMMAND,
     ) -> None:
         self.now = 1_000.0
         engine.set_clock(lambda: self.now)
-        super().__init__("n1", lambda: self.now, birth)
+        super().__init__("n1", lambda: self.now, initial_configuration)
         self.segment_bytes, self.limits, self.incarnation = segment_bytes, limits, "a disk"
         self.sent: list[tuple[str, m.Message]] = []
         self.sequences: list[Sequence] = []
@@ -61,7 +63,7 @@ class Bench(SteppedMember):
         self.stops: list[str] = []
         self.turns = 0
         self.boot()
-        if LEADER in birth.configuration.by_id:
+        if LEADER in initial_configuration.configuration.by_id:
             self.pipeline.core.introduced(LEADER, Introduction(LEADER, "its disk", "a founding", 2, "n2:1"))
         self._sequence_number = 0
 
@@ -132,7 +134,7 @@ class Bench(SteppedMember):
     def offer(self, index: int, term: int = 1) -> bytes:
         """The leader has a snapshot; its bytes. A new leader's term begins with its last entry."""
         disk = SimDisk(random.Random(2))
-        head = SnapshotHead((NO_OP, index - 1, 1), (NO_OP, index, term), BIRTH)
+        head = SnapshotHead((NO_OP, index - 1, 1), (NO_OP, index, term), BOOTSTRAP_COMMAND)
         writer = SnapshotWriter(disk, head, State().freeze())
         writer.write_all()
         data = disk.read(writer.publish())
@@ -222,7 +224,7 @@ def test_a_log_that_agrees_with_the_snapshot_is_kept() -> None:
     bench.append(11, 12, commit_index=12)
     bench.sync()
     bench.disk.crash()
-    identity = data_directory.read_identity(bench.disk, "desks", "n1", BIRTH)
+    identity = data_directory.read_identity(bench.disk, "desks", "n1", BOOTSTRAP_COMMAND)
     assert data_directory.open_storage(bench.disk, identity, 64 << 10).journal.last_index == 12
 
 
@@ -415,7 +417,7 @@ def test_bytes_of_journal_make_snapshots_due_at_an_even_pace(monkeypatch: pytest
 
 
 def test_the_state_is_walked_between_turns(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Rows are hashed a piece at a time, as they were at the index of the comparison whatever is applied meanwhile."""
+    """Rows are hashed a chunk at a time, as they were at the index of the comparison whatever is applied meanwhile."""
     monkeypatch.setattr(consistency_check, "CHECK_EVERY_ENTRIES", 4)
     bench = Bench()
     state = bench.pipeline.core.state
@@ -424,16 +426,16 @@ def test_the_state_is_walked_between_turns(monkeypatch: pytest.MonkeyPatch) -> N
     before = state.checksum()
     bench.append(2, 5, commit_index=5)
     bench.sync()
-    pieces: list[Work] = []
+    chunks: list[Work] = []
 
     def change(work: Work) -> None:
-        pieces.append(work)
-        number = 2_000 - len(pieces)
+        chunks.append(work)
+        number = 2_000 - len(chunks)
         state.accounts.put_user(User(f"u{number}", f"u{number}", f"u{number}", "later", "user", 0, "2.0"))
 
     bench.carry_out(change)
-    assert len(pieces) > 3
-    assert {type(work) for work in pieces} == {pipeline.Pause}
+    assert len(chunks) > 3
+    assert {type(work) for work in chunks} == {pipeline.Pause}
     assert bench.pipeline.core.consistency.hashes.newest == (4, before)
     assert state.checksum() != before
 
@@ -535,20 +537,20 @@ def test_a_loop_that_stood_still_does_not_blame_the_disk() -> None:
 
 def test_a_single_voter_shows_what_is_on_its_disk_alone() -> None:
     """It counts as committed at once what it alone has to keep; whoever looks at its state must not see that before the sync."""
-    bench = Bench(birth=ConfigurationAt(0, birth({"n1": ("n1:1", "n1:2")})))
+    bench = Bench(initial_configuration=ConfigurationAt(0, bootstrap_configuration({"n1": ("n1:1", "n1:2")})))
     for _ in range(40):
         bench.pass_time(0.05)
         bench.sync()
     core = bench.pipeline.core
     assert core.guard.leading
     assert core.applied_index == core.journal.last_index
-    assert bench.pipeline.core.execute(1, envelope(1, BIRTH_COMMAND), 5.0)
+    assert bench.pipeline.core.execute(1, envelope(1, FIRST_COMMAND), 5.0)
     bench.pass_time(0.2)
     assert core.guard.commit_index == core.journal.last_index > core.applied_index
-    assert not core.state.born
+    assert not core.state.bootstrapped
     bench.sync()
     assert core.applied_index == core.journal.last_index
-    assert core.state.born
+    assert core.state.bootstrapped
 
 
 def test_large_snapshots_are_not_removed_on_the_thread_of_the_journal(

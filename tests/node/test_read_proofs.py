@@ -12,37 +12,37 @@ from scripts.tools.members.harness import Table, real_clock_afterwards
 __all__ = ["real_clock_afterwards"]
 
 
-def answers_at_once(table: Table, asker: str, version: int = 2) -> bool:
+def responds_at_once(table: Table, requester: str, version: int = 2) -> bool:
     question = m.encode(m.ReadRequest(7, table.core("n1").guard.term), version)
-    table.deliver((asker, "n1", m.decode(question)))
+    table.deliver((requester, "n1", m.decode(question)))
     return bool(table.take(m.ReadAnswer))
 
 
 def test_a_question_of_version_1_is_no_proof() -> None:
     table = Table()
-    table.born("n1")
-    assert answers_at_once(table, "n2")
-    assert not answers_at_once(table, "n2", version=1)
+    table.bootstrapped("n1")
+    assert responds_at_once(table, "n2")
+    assert not responds_at_once(table, "n2", version=1)
 
 
 def test_a_question_counts_by_the_newest_configuration() -> None:
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     leader.change(1, Change("remove", "n2"))
     assert leader.journal.membership.index > leader.guard.commit_index
-    assert not answers_at_once(table, "n2")
-    assert answers_at_once(table, "n3")
+    assert not responds_at_once(table, "n2")
+    assert responds_at_once(table, "n3")
 
 
 def test_the_word_of_another_disk_never_counts() -> None:
     """Nor later, when the right disk is back: that one may have voted in a later term."""
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     right = leader.introductions["n2"]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadProbe)
     leader.introduced("n2", replace(right, incarnation="another disk"))
     leader.read(1)
-    assert not answers_at_once(table, "n2")
+    assert not responds_at_once(table, "n2")
     table.run(0.02)
     leader.receive("n2", m.ReadProof(leader.guard.term, leader.leader_reads.rounds))
     leader.introduced("n2", right)
@@ -52,7 +52,7 @@ def test_the_word_of_another_disk_never_counts() -> None:
 @pytest.mark.parametrize("reader", ["n1", "n2"])
 def test_a_read_takes_one_turn_in_the_whole_cluster(reader: str) -> None:
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     table.core(reader).read(1)
     table.nodes[reader].turn()
     while table.wire:
@@ -66,7 +66,7 @@ def test_a_read_takes_one_turn_in_the_whole_cluster(reader: str) -> None:
 
 def test_a_proof_that_takes_no_turn_still_waits_for_the_disk() -> None:
     table = Table()
-    term = table.born("n1").guard.term
+    term = table.bootstrapped("n1").guard.term
     node = table.nodes["n2"]
     assert node.pipeline is not None
     node.alive.guard.on_term_notice("n3", m.TermNotice(term + 1))

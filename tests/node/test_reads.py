@@ -14,7 +14,7 @@ from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Send
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.proposals import PendingCommands, ProposalQueue
-from scripts.tools.members.harness import BIRTH, Table, envelope, real_clock_afterwards, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, real_clock_afterwards, register
 
 __all__ = ["real_clock_afterwards"]
 
@@ -26,7 +26,7 @@ __all__ = ["real_clock_afterwards"]
 def test_a_read_anywhere_sees_every_write_acknowledged_before(members: int) -> None:
     """F8: on each member, right after an answer on another one."""
     table = Table(members)
-    table.born()
+    table.bootstrapped()
     for number in range(12):
         writer, reader = table.ids[number % members], table.ids[(number + 1) % members]
         assert table.execute(writer, 100 + number, register(f"user{number}")).ok
@@ -38,7 +38,7 @@ def test_a_read_anywhere_sees_every_write_acknowledged_before(members: int) -> N
 def test_an_answer_to_an_earlier_life_serves_no_read() -> None:
     """It was given before writes that have been acknowledged since."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     node = table.nodes[one]
     table.hold = lambda _a, b, message: b == one and isinstance(message, m.ReadAnswer)
@@ -62,17 +62,17 @@ def test_an_answer_to_an_earlier_life_serves_no_read() -> None:
 
 
 def _unproven(core: Core) -> None:
-    def ask(on_index: Callable[[int], None], _applied: bool, _now: float) -> None:
+    def request(on_index: Callable[[int], None], _applied: bool, _now: float) -> None:
         on_index(core.guard.commit_index if core.guard.leading else -1)
 
-    core.leader_reads.ask = ask  # type: ignore[method-assign,assignment]
+    core.leader_reads.request = request  # type: ignore[method-assign,assignment]
 
 
 @pytest.mark.parametrize("guarded", [True, False])
 def test_a_deposed_leader_answers_no_read(guarded: bool) -> None:
     """F8, H6: cut off, it still believes that it leads while another one has gone on. Control: without the round it answers from the past."""
     table = Table()
-    old = table.born()
+    old = table.bootstrapped()
     if not guarded:
         _unproven(old)
     others = table.followers(old)
@@ -96,7 +96,7 @@ def test_a_deposed_leader_answers_no_read(guarded: bool) -> None:
 def test_a_leader_that_was_paused_answers_no_read_from_the_past() -> None:
     """It wakes up, believes that it leads, and is asked first thing: the answer waits for what happened meanwhile."""
     table = Table()
-    old = table.born()
+    old = table.bootstrapped()
     node = table.nodes[old.node_id]
     paused, node.pipeline = node.pipeline, None  # paused: nothing reaches it and it does nothing
     others = table.followers(old)
@@ -116,7 +116,7 @@ def test_a_leader_that_was_paused_answers_no_read_from_the_past() -> None:
 def test_a_fresh_leader_answers_nothing_before_its_first_entry_is_applied() -> None:
     """Its commit index may be behind what its predecessor acknowledged; only an entry of its own term tells."""
     table = Table()
-    old = table.born()
+    old = table.bootstrapped()
     table.hold = lambda _a, _b, message: isinstance(message, m.AppendAnswer)
     table.crash(old.node_id)
     others = table.followers(old)
@@ -137,7 +137,7 @@ def test_a_fresh_leader_answers_nothing_before_its_first_entry_is_applied() -> N
 def test_many_reads_share_few_rounds() -> None:
     """A thousand reads on each of three members cost a handful of probes, not thousands."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     rounds, sent = leader.leader_reads.rounds, len(table.log)
     for token in range(1000):
         for core in table.cores():
@@ -151,7 +151,7 @@ def test_many_reads_share_few_rounds() -> None:
 def test_a_read_that_comes_during_a_round_waits_for_the_next() -> None:
     """The round under way may have begun before a write that this read must see."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     node = table.nodes[leader.node_id]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadProof)
     leader.read(1)
@@ -174,7 +174,7 @@ def test_lost_questions_and_answers_are_repeated() -> None:
     """Each kind of message about a read is lost once; the read ends all the same, and soon."""
     for kind in (m.ReadRequest, m.ReadProbe, m.ReadProof, m.ReadAnswer):
         table = Table(5)
-        leader = table.born()
+        leader = table.bootstrapped()
         one = table.followers(leader)[0]
         lost: list[m.Message] = []
 
@@ -195,7 +195,7 @@ def test_lost_questions_and_answers_are_repeated() -> None:
 def test_proofs_of_another_round_or_term_prove_nothing() -> None:
     """Old proofs, repeated ones and one voter counted twice leave the read waiting."""
     table = Table(5)
-    leader = table.born()
+    leader = table.bootstrapped()
     node = table.nodes[leader.node_id]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadProof)
     leader.read(1)
@@ -224,14 +224,14 @@ def test_proofs_of_another_round_or_term_prove_nothing() -> None:
 )
 def test_a_question_is_one_proof_in_its_own_term(members: int, terms_ahead: int, at_once: bool) -> None:
     table = Table(members)
-    leader = table.born()
+    leader = table.bootstrapped()
     leader.receive(table.followers(leader)[0], m.ReadRequest(7, leader.guard.term + terms_ahead))
     sent = [effect.message for effect in leader.take_effects() if isinstance(effect, Send)]
     assert (m.ReadAnswer(7, leader.guard.commit_index) in sent) == at_once
 
 
 def test_a_question_of_one_who_does_not_vote_proves_nothing() -> None:
-    leader = Table().born()
+    leader = Table().bootstrapped()
     leader.receive("learner", m.ReadRequest(7, leader.guard.term))
     assert {type(effect.message) for effect in leader.take_effects() if isinstance(effect, Send)} == {
         m.ReadProbe
@@ -241,7 +241,7 @@ def test_a_question_of_one_who_does_not_vote_proves_nothing() -> None:
 def test_an_answer_serves_no_later_question() -> None:
     """Questions overlap; the second read may have begun after a write that the first answer lacks."""
     table = Table()
-    node = table.nodes[one := table.followers(table.born())[0]]
+    node = table.nodes[one := table.followers(table.bootstrapped())[0]]
     table.hold = lambda _a, _b, message: isinstance(message, m.ReadAnswer)
     for token in (1, 2, 3):
         table.core(one).read(token)
@@ -257,7 +257,7 @@ def test_an_answer_serves_no_later_question() -> None:
 def test_a_read_over_a_long_link_takes_one_round_trip(on_leader: bool) -> None:
     """Also while others are under way."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     round_trip = 0.15
     table.latency_seconds = round_trip / 2
     reader = leader.node_id if on_leader else table.followers(leader)[0]
@@ -274,7 +274,7 @@ def test_a_read_over_a_long_link_takes_one_round_trip(on_leader: bool) -> None:
 def test_a_command_takes_effect_once_whatever_message_is_lost(lost: int) -> None:
     """H8: the n-th message after it was given is lost and its connection breaks, as transports must; the outcome comes, once."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     count = 0
 
@@ -304,7 +304,7 @@ def test_a_command_takes_effect_once_whatever_message_is_lost(lost: int) -> None
 def test_a_command_goes_on_to_the_next_leader_under_its_key() -> None:
     """The leader dies with it: the next one gets the same bytes, so the key inside makes it happen once."""
     table = Table()
-    old = table.born()
+    old = table.bootstrapped()
     one = table.followers(old)[0]
     node = table.nodes[one]
     table.hold = lambda a, b, message: isinstance(message, m.Forward)
@@ -327,7 +327,7 @@ def test_a_command_goes_on_to_the_next_leader_under_its_key() -> None:
 def test_a_command_in_both_leaders_logs_takes_effect_once() -> None:
     """The old leader's entry survives and the retry stands behind it: both are applied, one counts, one answer is given."""
     table = Table(5)  # among three, a follower would commit it at once
-    old = table.born()
+    old = table.bootstrapped()
     one, other, *_ = table.followers(old)
     node = table.nodes[one]
     # The entry reaches everybody, but nobody learns that it is committed.
@@ -351,7 +351,7 @@ def test_a_command_in_both_leaders_logs_takes_effect_once() -> None:
 def test_how_a_command_ends_without_an_outcome() -> None:
     """Never sent or refused everywhere: unavailable. Perhaps in some log: unknown. Both soon after the deadline."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     # Sent, and then nothing is heard any more.
     table.isolate(leader.node_id)
@@ -371,7 +371,7 @@ def test_how_a_command_ends_without_an_outcome() -> None:
     assert lonely.failures == {60: "unavailable"}
     # Refused by a leader that hands over.
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     leader.begin_drain()
     one = table.followers(leader)[0]
     assert table.nodes[one].execute(70, register("ann"), 0.5)
@@ -384,7 +384,7 @@ def test_a_full_queue_says_overloaded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(requests_module, "MAX_PENDING", 20)
     monkeypatch.setattr(requests_module, "MAX_QUEUED", 10)
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     node = table.nodes[one]
     taken = [node.execute(100 + number, register(f"user{number}"), 0.5) for number in range(25)]
@@ -403,12 +403,12 @@ def test_an_overloaded_leader_answers_those_who_still_wait(monkeypatch: pytest.M
     monkeypatch.setattr(core_module, "MAX_ENTRIES_IN_FLIGHT", 1)
     monkeypatch.setattr(requests_module, "MAX_BATCH_COMMANDS", 1)
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     table.latency_seconds = 0.05
     node = table.nodes[table.followers(leader)[0]]
     waiting = {number: f"user{number}" for number in range(1_000, 1_100)}  # by request id
 
-    def everybody_has_an_answer() -> bool:
+    def all_have_responses() -> bool:
         for request_id, name in list(waiting.items()):
             if request_id in node.answers:
                 assert node.answers[request_id].ok
@@ -421,7 +421,7 @@ def test_an_overloaded_leader_answers_those_who_still_wait(monkeypatch: pytest.M
 
     for request_id, name in waiting.items():
         assert node.execute(request_id, register(name), 2.1, key=name)
-    assert table.run(60.0, everybody_has_an_answer), f"{len(waiting)} still wait"
+    assert table.run(60.0, all_have_responses), f"{len(waiting)} still wait"
     assert table.run(1.0, table.agreed)
     assert len(leader.state.accounts.users) == 101
 
@@ -452,7 +452,7 @@ def test_the_leaders_queue_is_bounded_in_bytes() -> None:
 def test_forwarded_commands_over_the_limit_close_the_link() -> None:
     """A member that forwards what no correct one does must not make an entry that cannot be kept or sent (H12)."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     for ids, envelopes in (
         ([1], [bytes(requests_module.MAX_COMMAND_BYTES + 1)]),
@@ -485,7 +485,7 @@ def test_a_birth_given_many_times_happens_once() -> None:
     table = Table()
     table.elect()
     for number, node in enumerate(table.nodes.values()):
-        assert node.execute(10 + number, BIRTH, key=f"birth {number}")
+        assert node.execute(10 + number, BOOTSTRAP_COMMAND, key=f"birth {number}")
     assert table.run(3.0, lambda: all(node.answers for node in table.nodes.values()))
     outcomes = [outcome for node in table.nodes.values() for outcome in node.answers.values()]
     assert sum(outcome.ok for outcome in outcomes) == 1

@@ -9,7 +9,7 @@ import pytest
 from deskraft.node.archive import segments
 from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
-from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, judge
+from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, check_admission
 from deskraft.node.storage import recovery
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
@@ -27,7 +27,7 @@ FIVE = Configuration(
 
 def left_by(data: Path, number: int, bookings: int, *, members: Configuration | None = None) -> Path:
     """The folder of a member that has seen that many bookings."""
-    member = Member(data / f"n{number}", number=number, founded=members or Configuration("f1", SEATS))
+    member = Member(data / f"n{number}", number=number, bootstrapped=members or Configuration("f1", SEATS))
     for each in range(bookings):
         member.book(each, FREE_CELL + each * HOUR)
     member.close()
@@ -52,7 +52,7 @@ def test_the_survivor_that_has_most_is_chosen(tmp_path: Path) -> None:
 def test_a_later_term_counts_more_than_a_longer_log(tmp_path: Path) -> None:
     """The longer one ends with what a leader wrote that had lost its majority."""
     longer = left_by(tmp_path, 1, 3, members=FIVE)
-    member = Member(tmp_path / "n2", number=2, founded=FIVE)
+    member = Member(tmp_path / "n2", number=2, bootstrapped=FIVE)
     member.journal.setCurrentTerm(2, "n2")
     member.journal.add(b"\x01", member.journal.last_index + 1, 2)
     member.opened.log.append([member.journal.take_frames()[0][0]], member.journal.last_index, b"")
@@ -70,7 +70,7 @@ def test_nothing_is_recovered_while_a_majority_is_left(tmp_path: Path) -> None:
 def test_a_damaged_archive_does_not_cost_the_newest_entries(tmp_path: Path) -> None:
     folders = [tmp_path / "data" / name for name in ("n1", "n2")]
     for number, folder in enumerate(folders, 1):
-        member = Member(folder, number=number, founded=FIVE)
+        member = Member(folder, number=number, bootstrapped=FIVE)
         member.world.do(RaiseVersion(2))
         member.book(0)
         member.world.now_ms += 9 * DAY_MS
@@ -127,7 +127,7 @@ def test_the_new_cluster_has_the_state_and_refuses_the_dead(tmp_path: Path) -> N
     (one,) = placed
     for seat in SEATS:
         dead = Introduction(seat.id, seat.incarnation, "f1", 2, seat.raft)
-        assert judge(one, one, dead).code == "other-founding"
+        assert check_admission(one, one, dead).code == "other-founding"
 
 
 def test_nothing_is_touched_where_a_member_runs(tmp_path: Path) -> None:

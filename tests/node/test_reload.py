@@ -10,7 +10,7 @@ import pytest
 
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.reload import TAKEN_UP, reread
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from tests.node.test_config import GOOD
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -50,7 +50,7 @@ def test_each_setting_is_taken_up_or_named(tmp_path: Path) -> None:
     assert read.config.snapshot_every_entries == before.snapshot_every_entries
     assert reread(read.config, file)[1:] == ([], read.restart)
     path.write_text(GOOD.replace("cluster: demo", "cluster: other"), encoding="utf-8")
-    with pytest.raises(Mistake, match="belongs to demo, not to other"):
+    with pytest.raises(ConfigValueError, match="belongs to demo, not to other"):
         reread(before, load_config(path))
 
 
@@ -59,7 +59,9 @@ def test_a_member_that_joined_takes_mail_and_pages_alone(tmp_path: Path) -> None
     path = tmp_path / "cluster.yml"
     path.write_text(GOOD + MORE, encoding="utf-8")
     file = load_config(path)
-    joined = replace(file, joined_by=file.birth, nodes={"n4": file.nodes["n1"]}, snapshot_every_entries=1)
+    joined = replace(
+        file, joined_by=file.initial_configuration, nodes={"n4": file.nodes["n1"]}, snapshot_every_entries=1
+    )
     assert reread(joined, file) == (joined, [], [])
     assert reread(joined, replace(file, outbox=replace(file.outbox, nats=None))).changed == ["nats"]
 
@@ -77,12 +79,12 @@ def test_certificates_are_taken_up_where_tls_is_spoken_already(tmp_path: Path) -
     read = reread(before, file)
     assert (read.changed, read.restart) == (["tls"], ["peer_tls"])
     assert (read.config.tls, read.config.peer_tls) == (file.tls, None)
-    joined = replace(before, joined_by=file.birth, nodes={"n4": file.nodes["n1"]})
+    joined = replace(before, joined_by=file.initial_configuration, nodes={"n4": file.nodes["n1"]})
     assert reread(joined, file)[1:] == (["tls"], ["peer_tls"])
 
 
 def test_operators_are_told_which() -> None:
     """By the same names."""
     text = (ROOT / "docs/operating/cluster.md").read_text(encoding="utf-8")
-    (told,) = re.findall(r"\*\*Applied at once\*\*: (.*?), the `url` of each node", text)
-    assert sorted(re.findall(r"`([^`]+)`", told)) == sorted(TAKEN_UP)
+    (result,) = re.findall(r"\*\*Applied at once\*\*: (.*?), the `url` of each node", text)
+    assert sorted(re.findall(r"`([^`]+)`", result)) == sorted(TAKEN_UP)

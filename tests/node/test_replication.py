@@ -47,7 +47,7 @@ def propose(table: Table, leader: Core, *payloads: bytes) -> None:
 def test_an_old_acknowledgement_does_not_commit(guarded: bool) -> None:
     """F1, H3: five members; an ack of the leader's first term arrives in its third. Control: counted, an answered write is lost."""
     table = Table(5)
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     first_term = leader.guard.term
     rest = ("n3", "n4", "n5")
     table.isolate("n1", "n2")
@@ -100,7 +100,7 @@ def test_an_old_acknowledgement_does_not_commit(guarded: bool) -> None:
 def test_an_acknowledgement_beyond_the_log_closes_the_link() -> None:
     """F1: nobody can have what we have not; a success that says so is a fault of that peer."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     follower = table.followers(leader)[0]
     beyond = m.AppendAnswer(leader.guard.term, 1, leader.journal.last_index + 2, False, True)
     with pytest.raises(ProtocolError):
@@ -110,7 +110,7 @@ def test_an_acknowledgement_beyond_the_log_closes_the_link() -> None:
 def test_only_an_acknowledgement_with_news_needs_a_step() -> None:
     """A follower repeats its last one as an answer to each message of a leader at rest. What is new may commit an entry, and has to be looked at."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     assert table.run(2.0, table.agreed)
     follower = table.followers(leader)[0]
     term, following = leader.guard.term, leader.journal.last_index + 1
@@ -243,12 +243,12 @@ def test_an_unverified_tail_is_never_committed() -> None:
 @given(
     st.lists(st.tuples(st.integers(2, 14), st.integers(0, 12), st.integers(1, 30)), min_size=1, max_size=14)
 )
-def test_any_order_of_one_leaders_messages_is_safe(pieces: list[tuple[int, int, int]]) -> None:
-    """However pieces of one log arrive: what was there stays, acks and commits never exceed what was compared."""
+def test_any_order_of_one_leaders_messages_is_safe(chunks: list[tuple[int, int, int]]) -> None:
+    """However chunks of one log arrive: what was there stays, acks and commits never exceed what was compared."""
     table, node = follower()
     log = log_of(13)
     core = node.alive
-    for number, (start, count, commit) in enumerate(pieces):
+    for number, (start, count, commit) in enumerate(chunks):
         end = min(start + count, 15)
         start = min(start, end)
         before, commit_before = core.journal.last_index, core.guard.commit_index
@@ -310,7 +310,7 @@ def test_what_no_leader_sends_is_refused(entries: list[Entry]) -> None:
 def test_nothing_is_forwarded_behind_our_back() -> None:
     """F9: a proposal that reaches the library too late is dropped; its owner sends it again to the next leader."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     before = table.core(one).journal.last_index
     sent = len(table.log)
@@ -353,7 +353,7 @@ def test_a_divergent_follower_catches_up_under_load(guarded: bool) -> None:
     Control: with every rejection taken at its word, the walk back is far longer.
     """
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.isolate("n1")
     for number in range(300):
         propose(table, leader, batch(1000 + number, f"never{number}"))
@@ -408,7 +408,7 @@ def snapshot_into(table: Table, node_id: str, leader: Core) -> None:
 def test_a_follower_behind_the_log_needs_a_snapshot_and_costs_little_meanwhile() -> None:
     """F11, H17: it is taken out of the library's sight, no message storm begins, the others are served, and then it goes on."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     away = table.followers(leader)[0]
     other = table.followers(leader)[1]
     table.crash(away)
@@ -440,7 +440,7 @@ def test_a_follower_behind_the_log_needs_a_snapshot_and_costs_little_meanwhile()
 def test_a_leader_forgets_who_needs_a_snapshot_when_it_stops_leading() -> None:
     """The next leader finds out for itself; a stale note would hide a peer for ever."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     away = table.followers(leader)[0]
     leader.guard.needs_snapshot.add(away)
     leader.elections.sync_visible_peers()
@@ -454,7 +454,7 @@ def test_a_leader_forgets_who_needs_a_snapshot_when_it_stops_leading() -> None:
 def test_entries_at_the_batch_limit_travel_whole() -> None:
     """H12: as many of the largest commands as are queued; no entry ever takes the library's chunked path or a message over the limit."""
     table = Table(segment_bytes=wal.SEGMENT_BYTES)
-    leader = table.born()
+    leader = table.bootstrapped()
     away = table.followers(leader)[0]
     table.isolate(away)
     node = table.nodes[leader.node_id]
@@ -473,9 +473,9 @@ def test_entries_at_the_batch_limit_travel_whole() -> None:
 
 
 def test_the_chunked_path_is_a_failure_not_a_habit() -> None:
-    """H12: should an entry reach it after all, that is an error, and no piece of it leaves."""
+    """H12: should an entry reach it after all, that is an error, and no chunk of it leaves."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     leader.guard.engine.propose(bytes(5 << 20))
     with pytest.raises(AssertionError, match=r"H12|pickled"):
         leader.guard.engine.tick()
@@ -492,7 +492,7 @@ def test_the_chunked_path_is_a_failure_not_a_habit() -> None:
 def test_a_malformed_entry_is_applied_like_any_other(payload: bytes) -> None:
     """Every member goes past it with one digest, and the next command is carried out."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     propose(table, leader, payload)
     assert table.run(2.0, lambda: table.agreed() and leader.applied_index == leader.journal.last_index)
     assert table.execute(table.followers(leader)[0], 60, register("ann")).ok
@@ -502,7 +502,7 @@ def test_a_malformed_entry_is_applied_like_any_other(payload: bytes) -> None:
 def test_a_malformed_envelope_spoils_none_of_its_neighbours() -> None:
     """Forwarded bytes that are no command end as nothing; those beside them are carried out."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     good = envelope(71, register("ann"))
     table.deliver((one, leader.node_id, m.Forward([70, 71, 72], [b"\xc1junk", good, b""])))
@@ -528,7 +528,7 @@ def with_digests(members: int, monkeypatch: pytest.MonkeyPatch) -> tuple[Table, 
     for module in (core_module, digests_module):
         monkeypatch.setattr(module, "CHECKPOINT_EVERY", 8)
     table = Table(members)
-    return table, table.born("n1")
+    return table, table.bootstrapped("n1")
 
 
 @pytest.mark.parametrize(("members", "wrong"), [(3, ["n3"]), (3, ["n1"]), (5, ["n2", "n5"])])
@@ -590,7 +590,7 @@ def test_few_that_agree_are_no_disagreement(monkeypatch: pytest.MonkeyPatch) -> 
     core._heard_at.clear()
     core.digests._reported.clear()
     core.digests.reached(index, digest)
-    core.digests.said("n5", index, digest)
+    core.digests.record("n5", index, digest)
     assert core.alarm == ""
-    core.digests.said("n5", index, bytes(16))
+    core.digests.record("n5", index, bytes(16))
     assert "disagree" in core.alarm

@@ -37,7 +37,7 @@ class FakeHost:
         world.booked()
         self.state: State = world.state
         self.is_active_leader = True
-        self.founding = "a" * 32
+        self.cluster_id = "a" * 32
         self.clock_ms = 1_790_000_000_000
 
     def now_ms(self) -> int:
@@ -47,7 +47,7 @@ class FakeHost:
         return self.state.index
 
     def backup(self) -> tuple[BackupHead, FrozenState]:
-        placed = ConfigurationAt(0, Configuration(self.founding, ()))
+        placed = ConfigurationAt(0, Configuration(self.cluster_id, ()))
         head = BackupHead("test", "n1", self.clock_ms, self.state.index, 1, placed)
         return head, self.state.freeze()
 
@@ -90,7 +90,7 @@ async def test_a_cluster_that_began_anew_leaves_the_old_backups(ground: FakeHost
     await made(ground, KEY).turn()
     (good,) = files(tmp_path)
     assert newest_in(Folder(tmp_path), "test") == good.name
-    ground.founding = "b" * 32
+    ground.cluster_id = "b" * 32
     for _ in range(3):
         ground.clock_ms += HOUR_MS
         await made(ground, KEY).turn()

@@ -14,7 +14,7 @@ from deskraft.node.storage.recovery import UnfitError, best_survivor
 from deskraft.node.storage.verify import examine_directories, examine_directory
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.users import rules as users
-from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.bookings import rules as bookings
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
@@ -179,7 +179,7 @@ def test_a_failing_timer_is_suspended_until_it_is_resumed(tmp_path, monkeypatch,
     [
         (EXPIRY, login_throttle, "expire"),
         (ERASURE, users, "erase_bookings"),
-        (SWEEP, settling, "sweep"),
+        (SWEEP, sweep, "sweep"),
         (FEED_OVERFLOW, sinks, "make_room"),
     ],
 )

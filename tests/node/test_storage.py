@@ -17,7 +17,7 @@ from msgspec import structs
 
 from deskraft.node.errors import CorruptJournalError, OtherProgramError, StorageError
 from deskraft.node.raft.log import NO_OP, Entry, RaftLog
-from deskraft.node.raft.membership import Configuration, ConfigurationAt, birth
+from deskraft.node.raft.membership import Configuration, ConfigurationAt, bootstrap_configuration
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk import Disk, RealDisk
 from deskraft.node.storage.snapshot_files import (
@@ -35,18 +35,21 @@ SEGMENT_BYTES = 32 << 10
 
 def cluster_yml(*ids: str, raft_port: int = 7000) -> ConfigurationAt:
     """What cluster.yml says with those nodes in it."""
-    return ConfigurationAt(0, birth({id_: (f"{id_}:{raft_port}", f"{id_}:8000") for id_ in ids}))
+    return ConfigurationAt(
+        0, bootstrap_configuration({id_: (f"{id_}:{raft_port}", f"{id_}:8000") for id_ in ids})
+    )
 
 
-BIRTH = cluster_yml("n1", "n2", "n3")
-FOUNDED = Configuration(
+BOOTSTRAP_COMMAND = cluster_yml("n1", "n2", "n3")
+BOOTSTRAPPED = Configuration(
     "f" * 32,
     tuple(
-        structs.replace(member, incarnation=f"disk of {member.id}") for member in BIRTH.configuration.members
+        structs.replace(member, incarnation=f"disk of {member.id}")
+        for member in BOOTSTRAP_COMMAND.configuration.members
     ),
 )
-IN_FORCE = ConfigurationAt(1, FOUNDED)
-IDENTITY = data_directory.DiskIdentity(1, "desks", "n1", "1" * 32, BIRTH)
+IN_FORCE = ConfigurationAt(1, BOOTSTRAPPED)
+IDENTITY = data_directory.DiskIdentity(1, "desks", "n1", "1" * 32, BOOTSTRAP_COMMAND)
 
 
 @pytest.fixture(params=["real", "simulated"])
@@ -75,7 +78,7 @@ def some_state(index: int) -> State:
     """A state with something in it, as of `index`."""
     world = builders.World()
     while world.state.index < index:
-        world.do(builders.birth())
+        world.do(builders.bootstrap_command())
     return world.state
 
 
@@ -319,7 +322,7 @@ def test_a_corrupt_snapshot_stops_the_member(snapshot_bytes: bytes) -> None:
 
 
 def test_a_received_snapshot_is_checked_before_it_counts(snapshot_bytes: bytes) -> None:
-    """Damage on the way drops the file; pieces out of order are ignored; the whole of it is published."""
+    """Damage on the way drops the file; chunks out of order are ignored; the whole of it is published."""
     disk = SimDisk(random.Random(1))
     name = snapshot_files.snapshot_name(40)
     receiver = SnapshotReceiver(disk, name, len(snapshot_bytes))

@@ -17,12 +17,12 @@ from deskraft.node.config.authority import Authority, AuthorityError
 from deskraft.node.config.cluster_file import Config, load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.tls import TlsConfig
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft.membership import Introduction
 from deskraft.node.transport import certificates, handshake
 from deskraft.node.transport.certificates import Certificate, Certificates, is_for
 from deskraft.node.transport.handshake import Dialler, LinkError, Listener, Party
-from scripts.tools.members.mesh import LINES, STRANGER, WELCOME, Net, said_before_closing, until
+from scripts.tools.members.mesh import LINES, STRANGER, WELCOME, Net, read_until_closed, until
 from tests.node.test_config import GOOD
 
 HERE = "127.0.0.1"
@@ -107,7 +107,7 @@ async def test_who_does_not_speak_tls_is_refused_where_it_is_required(net: Net, 
     assert not one.accepted + two.accepted
     reader, writer = await net.stranger()
     writer.write(b"GET / HTTP/1.1\r\n\r\n")
-    assert await said_before_closing(reader) == b""
+    assert await read_until_closed(reader) == b""
 
 
 async def test_a_certificate_of_another_authority_is_refused(
@@ -231,7 +231,7 @@ async def test_who_begins_tls_and_dawdles_is_closed(net: Net, office: Office, se
     await net.end("n1", certificate=office.of("n1"))
     reader, writer = await net.stranger()
     writer.write(sent)
-    assert await said_before_closing(reader, 6.0) == b""
+    assert await read_until_closed(reader, 6.0) == b""
 
 
 def test_the_handshake_is_bound_to_the_certificates() -> None:
@@ -242,15 +242,15 @@ def test_the_handshake_is_bound_to_the_certificates() -> None:
         for node_id in ("n1", "n2")
     ]
 
-    def answered(dialled: bytes, listened: bytes) -> bytes:
+    def responded(dialled: bytes, listened: bytes) -> bytes:
         dialler = Dialler(parties[1], "n1", bytes(32), dialled)
         return dialler.received(Listener(parties[0], bytes(32), listened).received(dialler.opening()))
 
-    assert answered(b"a" * 64, b"a" * 64)
-    assert answered(b"", b"")
+    assert responded(b"a" * 64, b"a" * 64)
+    assert responded(b"", b"")
     for dialled, listened in ((b"a" * 64, b"b" * 64), (b"", b"a" * 64), (b"a" * 64, b"")):
         with pytest.raises(LinkError):
-            answered(dialled, listened)
+            responded(dialled, listened)
 
 
 def breaks(spoil: Callable[[Path], object]) -> Callable[[Office], Config]:
@@ -286,7 +286,7 @@ def test_a_certificate_that_others_would_refuse_is_refused_first(
     if expected == "unable to get":
         assert config.peer_tls is not None and config.peer_tls.ca_file is not None
         (config.peer_tls.ca_file.parent / "certs" / "ca.pem").replace(config.peer_tls.ca_file)
-    with pytest.raises(Mistake) as caught:
+    with pytest.raises(ConfigValueError) as caught:
         Certificates.load(config, "n1")
     assert caught.value.key.startswith("peer_tls.")
     assert expected in caught.value.text and "\n" not in caught.value.text

@@ -21,11 +21,11 @@ from deskraft.node.snapshot_transfer import (
 )
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.disk_space import Room
+from deskraft.node.storage.disk_space import DiskSpace
 from deskraft.node.storage.snapshot_files import snapshot_name
 from deskraft.node.storage.wal import SegmentedLog
 
-PIECES = 6
+CHUNKS = 6
 SENDER, FETCHER = "n1", "n2"
 
 
@@ -48,14 +48,16 @@ class _Pair:
         self.lagging: Any = SimpleNamespace(guard=SimpleNamespace(term=1, commit_index=10))
         self.sender = SnapshotSender(self.disks[SENDER], self._post)
         self.fetcher = SnapshotFetcher(
-            self.disks[FETCHER], self._post, Room(self.disks[FETCHER], 1, lambda: self.now, lambda _: None)
+            self.disks[FETCHER],
+            self._post,
+            DiskSpace(self.disks[FETCHER], 1, lambda: self.now, lambda _: None),
         )
 
     def _post(self, peer_id: str, message: Message) -> None:
         self.waiting.append((peer_id, message))
 
     def publish(self, index: int) -> bytes:
-        data = b"".join(bytes([index % 251, number]) * (CHUNK_BYTES // 2) for number in range(PIECES))
+        data = b"".join(bytes([index % 251, number]) * (CHUNK_BYTES // 2) for number in range(CHUNKS))
         file = self.disks[SENDER].create(snapshot_name(index))
         file.write(data, 0)
         file.close()
@@ -78,7 +80,7 @@ class _Pair:
         self.now += seconds
 
     def carry(self, chunks: int) -> list[Message]:
-        """Let the sender look, and deliver until that many pieces have arrived or nothing is under way; what was delivered."""
+        """Let the sender look, and deliver until that many chunks have arrived or nothing is under way; what was delivered."""
         delivered: list[Message] = []
         self.sender.tick(cast(Core, self.leader), self.now)
         while self.waiting and sum(isinstance(each, SnapshotChunk) for each in delivered) < chunks:
@@ -111,7 +113,7 @@ def whole_from(delivered: list[Message], name: str, offset_bytes: int) -> bool:
         if isinstance(each, SnapshotChunk):
             assert (each.name, each.offset_bytes) == (name, offset_bytes)
             offset_bytes += len(each.data)
-    return offset_bytes == PIECES * CHUNK_BYTES
+    return offset_bytes == CHUNKS * CHUNK_BYTES
 
 
 def test_a_cut_goes_on_where_it_stopped_though_newer_snapshots_were_written(pair: _Pair) -> None:
@@ -139,12 +141,12 @@ def test_a_cut_goes_on_where_it_stopped_though_newer_snapshots_were_written(pair
     assert snapshot_files.published(pair.disks[SENDER]) == [snapshot_name(4_000), snapshot_name(5_000)]
 
 
-@pytest.mark.parametrize("cut_after", [0, 2, PIECES - 1])
+@pytest.mark.parametrize("cut_after", [0, 2, CHUNKS - 1])
 def test_a_fast_link_gets_a_piece_for_each_tick(tmp_path: Path, cut_after: int) -> None:
     """A peer that has everything sent so far is not taken for one that has the file."""
     pair = _Pair(tmp_path)
     data = pair.publish(1_000)
-    for number in range(PIECES):
+    for number in range(CHUNKS):
         if number == cut_after:
             pair.cut(snapshot_transfer.OFFER_AGAIN_SECONDS)
         assert len(chunks_of(pair.carry(100))) == 1
@@ -225,7 +227,7 @@ def test_another_leader_with_the_same_snapshot_goes_on(pair: _Pair) -> None:
 def test_who_begins_anew_is_not_taken_for_one_who_has_it_all(pair: _Pair) -> None:
     """It has lost what it had, and asks from the beginning although nothing was offered again."""
     pair.publish(1_000)
-    pair.carry(PIECES - 1)
+    pair.carry(CHUNKS - 1)
     pair.cut(0.0)
     pair.sender.on_want(cast(Core, pair.leader), FETCHER, SnapshotWant(snapshot_name(1_000), 0), pair.now)
     assert pair.shipped == []
@@ -233,7 +235,7 @@ def test_who_begins_anew_is_not_taken_for_one_who_has_it_all(pair: _Pair) -> Non
 
 
 def test_a_distant_peer_gets_large_pieces_again(pair: _Pair) -> None:
-    """A few pieces were held up; from then on what takes time is the way there and back, and small pieces would only need more of it."""
+    """A few chunks were held up; from then on what takes time is the way there and back, and small chunks would only need more of it."""
     pair.publish(1_000)
     sizes = []
     for seconds in (0.6, 0.6, 0.6, 0.2, 0.2, 0.2, 0.2):
@@ -243,26 +245,26 @@ def test_a_distant_peer_gets_large_pieces_again(pair: _Pair) -> None:
 
 
 def test_a_distant_peer_does_not_wait_for_each_piece(pair: _Pair) -> None:
-    """Pieces follow each other without an answer: the first finds out that the link is quick, and all others need two ways there and back."""
+    """Chunks follow each other without an answer: the first finds out that the link is quick, and all others need two ways there and back."""
     pair.publish(1_000)
     trips = 0
     while pair.fetcher.ready is None:
         trips += 1
         pair.carry(len([each for _, each in pair.waiting if isinstance(each, SnapshotChunk)]) or 1)
         pair.now += 0.1
-    assert trips < PIECES
+    assert trips < CHUNKS
 
 
 @pytest.mark.parametrize("bytes_per_second", [60_000, 300_000, 100_000_000])
 def test_a_slow_link_carries_each_byte_about_once_and_is_never_long_silent(
     pair: _Pair, bytes_per_second: int
 ) -> None:
-    """Offers that come while a piece is still on its way must not bring that piece again and again, nor may one piece take so long that the
+    """Offers that come while a chunk is still on its way must not bring that chunk again and again, nor may one chunk take so long that the
     receiver takes the link for dead (`node.asyncio_driver.REDIAL_AFTER_SECONDS`)."""
     pair.publish(1_000)
     sent_bytes, longest, free_at = 0, 0.0, pair.now
     under_way: list[tuple[float, Message]] = []
-    end = pair.now + 1.5 * PIECES * CHUNK_BYTES / bytes_per_second + 20.0
+    end = pair.now + 1.5 * CHUNKS * CHUNK_BYTES / bytes_per_second + 20.0
     while pair.fetcher.ready is None:
         assert pair.now < end, "it makes no progress"
         pair.sender.tick(cast(Core, pair.leader), pair.now)
@@ -286,4 +288,4 @@ def test_a_slow_link_carries_each_byte_about_once_and_is_never_long_silent(
                 pair.fetcher.on_chunk(SENDER, message)
         pair.now += 0.01
     assert longest < 4.0
-    assert sent_bytes < 1.6 * PIECES * CHUNK_BYTES
+    assert sent_bytes < 1.6 * CHUNKS * CHUNK_BYTES

@@ -15,7 +15,7 @@ from deskraft.node.raft.membership import Verdict
 from deskraft.node.raft.program import Program
 from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
-from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
 from tests.node.test_member import BOUND_SECONDS, Trio, until
 
 __all__ = ["real_clock_afterwards"]
@@ -58,7 +58,7 @@ async def test_the_version_rises_when_the_last_member_can_follow(
     """Until then all serve together, and what is new is refused; afterwards the old program stops with one line, and its data is not touched."""
     await trio.start("n1", "n2", program=NEW)
     await trio.start("n3", program=OLD)
-    await trio.born()
+    await trio.bootstrapped()
     for number, node_id in enumerate(trio.members):
         assert (await trio.execute(node_id, register(f"user{number}"))).ok
     await trio.equal()
@@ -99,8 +99,8 @@ def test_a_held_version_does_not_rise() -> None:
     leader = table.elect()
     assert upgrades.due(leader) is None, "nobody has been born"
     leader_id = leader.node_id
-    table.nodes[leader_id].execute(1, BIRTH)
-    assert table.run(2.0, lambda: all(core.state.born for core in table.cores()))
+    table.nodes[leader_id].execute(1, BOOTSTRAP_COMMAND)
+    assert table.run(2.0, lambda: all(core.state.bootstrapped for core in table.cores()))
     assert upgrades.due(leader) == 2
     leader.state.upgrades_held = True
     assert upgrades.due(leader) is None
@@ -118,13 +118,13 @@ def test_who_comes_back_too_late_is_told_by_the_others() -> None:
     late = next(core for core in table.cores() if core is not leader)
     for core in table.cores():
         core.program, core.state.versions = OLD, OLD.versions
-    assert leader.judge(late.introduction()).code == ""
+    assert leader.check_admission(late.introduction()).code == ""
     leader.program, leader.state.version = NEW, 2
-    verdict = leader.judge(late.introduction())
+    verdict = leader.check_admission(late.introduction())
     assert verdict == Verdict("other-version", final=True, index=2)
     late.greeted(leader.node_id, verdict)
     with pytest.raises(OtherProgramError, match=STOPS):
-        late.step()
+        late.tick()
 
 
 @pytest.mark.parametrize(

@@ -19,9 +19,9 @@ from deskraft.node.raft.membership import (
     ConfigurationAt,
     Introduction,
     MemberEntry,
-    birth,
+    bootstrap_configuration,
+    check_admission,
     encode_entry,
-    judge,
 )
 from deskraft.node.storage import backup as backups
 from deskraft.node.storage import data_directory, snapshot_files
@@ -49,8 +49,8 @@ SEATS = tuple(
     MemberEntry(f"n{i}", f"127.0.0.1:{7000 + i}", f"127.0.0.1:{8000 + i}", True, f"{i:032x}")
     for i in (1, 2, 3)
 )
-BORN = ConfigurationAt(0, birth({seat.id: (seat.raft, seat.api) for seat in SEATS}))
-FOUNDED = Configuration("f1", SEATS)
+BOOTSTRAPPED = ConfigurationAt(0, bootstrap_configuration({seat.id: (seat.raft, seat.api) for seat in SEATS}))
+PINNED = Configuration("f1", SEATS)
 KEY = RecoveryKey.from_text("AGE-SECRET-KEY-1QT50LW3UJVR8LJ6RRFXVTV0D6RLERCGLWF5XMSSHRU9M9D9AVEGQNXPAH9")
 
 
@@ -58,19 +58,19 @@ class Member:
     """A member's directory that is written as a member writes it, entry by entry."""
 
     def __init__(
-        self, folder: Path, *, populated: bool = True, number: int = 1, founded: Configuration = FOUNDED
+        self, folder: Path, *, populated: bool = True, number: int = 1, bootstrapped: Configuration = PINNED
     ) -> None:
         self.folder = folder
         self.disk = RealDisk(folder)
         identity = data_directory.read_identity(
-            self.disk, "test", f"n{number}", BORN, lambda: f"{number:032x}"
+            self.disk, "test", f"n{number}", BOOTSTRAPPED, lambda: f"{number:032x}"
         )
         self.opened = data_directory.open_storage(self.disk, identity, segment_bytes=SEGMENT_BYTES)
         self.journal = self.opened.journal
         self.world = World(populated=False)
         self.journal.setCurrentTerm(1, "n1")
         self.append(b"\x01")
-        self.append(b"\x00" + encode_entry(founded))
+        self.append(b"\x00" + encode_entry(bootstrapped))
         self.world.state.index = self.journal.last_index
         world = self.world
         original = world.state.apply
@@ -317,9 +317,9 @@ def config(tmp_path: Path, cluster: str = "test") -> Config:
 def backup(tmp_path: Path) -> tuple[Path, World]:
     world = World()
     world.booked()
-    head = backups.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, FOUNDED))
+    head = backups.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, PINNED))
     path = tmp_path / "backup.dsk"
-    path.write_bytes(b"".join(backups.pieces(head, world.state.freeze(), [KEY.backup_key])))
+    path.write_bytes(b"".join(backups.chunks(head, world.state.freeze(), [KEY.backup_key])))
     return path, world
 
 
@@ -376,8 +376,8 @@ def test_a_backup_sealed_by_somebody_with_the_recipient_alone_is_forged(
     """The recipient is public, so the file opens; the proof key is not, so nothing in it is believed or even decoded."""
     path, world = backup
     forger = BackupKey(str(KEY.backup_key.recipient), bytes(32))
-    head = backups.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, FOUNDED))
-    path.write_bytes(b"".join(backups.pieces(head, world.state.freeze(), [forger])))
+    head = backups.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, PINNED))
+    path.write_bytes(b"".join(backups.chunks(head, world.state.freeze(), [forger])))
     (fault,) = examine_backup(path, KEY).faults
     assert "FORGED" in fault
     with pytest.raises(backups.UnprovedBackupError, match="FORGED"):
@@ -414,9 +414,9 @@ def test_frames_of_a_genuine_backup_prove_nothing_elsewhere(backup: tuple[Path, 
 def test_each_of_several_recovery_keys_opens_and_proves(backup: tuple[Path, World]) -> None:
     path, world = backup
     other, stranger = RecoveryKey.generate(), RecoveryKey.generate()
-    head = backups.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, FOUNDED))
+    head = backups.BackupHead("test", "n2", world.now_ms, world.state.index, 3, ConfigurationAt(2, PINNED))
     keys = [KEY.backup_key, other.backup_key]
-    path.write_bytes(b"".join(backups.pieces(head, world.state.freeze(), keys)))
+    path.write_bytes(b"".join(backups.chunks(head, world.state.freeze(), keys)))
     assert examine_backup(path, KEY).proved and examine_backup(path, other).proved
     assert "does not open" in examine_backup(path, stranger).faults[0]
 
@@ -430,9 +430,9 @@ def test_a_backup_of_format_0_names_the_commands_that_read_it(backup: tuple[Path
 def opened(folder: Path, node_id: str) -> tuple[data_directory.Opened, data_directory.DiskIdentity]:
     disk = RealDisk(folder)
     try:
-        identity = data_directory.read_identity(disk, "test", node_id, BORN)
+        identity = data_directory.read_identity(disk, "test", node_id, BOOTSTRAPPED)
         content = data_directory.open_storage(disk, identity)
-        assert data_directory.check_members(content, identity, BORN) == ""
+        assert data_directory.check_members(content, identity, BOOTSTRAPPED) == ""
         content.log.close()
         return content, identity
     finally:
@@ -459,9 +459,9 @@ def test_a_restore_makes_the_members_of_a_new_cluster(backup: tuple[Path, World]
     assert one.index == restored.index and one.configuration.founding == restored.founding
     for seat in SEATS:  # a member of the old cluster, and one of another restore
         old = Introduction(seat.id, seat.incarnation, "f1", 2, seat.raft)
-        assert judge(one, one, old).code == "other-founding"
+        assert check_admission(one, one, old).code == "other-founding"
         stranger = Introduction(seat.id, "0" * 32, "", 0, seat.raft)
-        assert judge(one, one, stranger).code == "other-disk"
+        assert check_admission(one, one, stranger).code == "other-disk"
 
 
 def test_a_restore_touches_nothing_that_is_there(backup: tuple[Path, World], tmp_path: Path) -> None:

@@ -1,6 +1,6 @@
 """This program and what earlier releases have written and said: `scripts/tools/release/kept.py` lists it.
 
-What this very tree would leave is judged as well, so that a release is made by what has been tested.
+What this very tree would leave is checked as well, so that a release is made by what has been tested.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ def test_a_backup_is_opened(release: Path) -> None:
 def test_peers_are_understood_and_answered(release: Path) -> None:
     """A member of this program in the place of one of the release comes to the same state, and says what that one said."""
     conversation = kept.unpacked(release / kept.PEERS, peers.Conversation)
-    index, digest, said = peers.say_again(conversation)
+    index, digest, result = peers.replay(conversation)
     assert (index, digest) == (conversation.index, conversation.digest)
     then = {
         type(message)
@@ -93,7 +93,7 @@ def test_peers_are_understood_and_answered(release: Path) -> None:
         if link.speaker == peers.FOLLOWER
         for message in peers.heard(link)
     }
-    assert then - {type(message) for message in said} <= set(OWN_WISHES)
+    assert then - {type(message) for message in result} <= set(OWN_WISHES)
 
 
 async def test_clients_of_then_are_served(release: Path, tmp_path: Path) -> None:

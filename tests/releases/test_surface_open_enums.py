@@ -2,7 +2,7 @@
 
 import msgspec
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 from deskraft.api.core.openapi import document
 from deskraft.client.models import Member, SeatDay
 
@@ -19,7 +19,7 @@ def schemas_below(value, components):
 
 
 def schemas_of(part):
-    whole = document(API_CALLS, "test")
+    whole = document(API_ROUTES, "test")
     parts = [operation.get(part) for methods in whole["paths"].values() for operation in methods.values()]
     return schemas_below(parts, whole["components"]["schemas"])
 

@@ -113,28 +113,31 @@ async def _server(answer: Answer) -> AsyncIterator[tuple[str, int]]:
     server.close()
 
 
-def _say(status: int, body: bytes) -> Answer:
+def _log_progress(status: int, body: bytes) -> Answer:
     head = f"HTTP/1.1 {status} X\r\nContent-Length: {len(body)}\r\n\r\n".encode()
     return lambda writer: writer.write(head + body)
 
 
 async def test_answers_are_counted_and_judged() -> None:
     """Expected ones are timed; a wrong body and an unexpected status are violations."""
-    async with _server(_say(200, b"yes")) as good:
+    async with _server(_log_progress(200, b"yes")) as good:
         tally = await Load([good], 3, _Script(may_fail=False)).run(0.05, 0.2)
     assert tally.answered > 10
     assert tally.answered <= tally.statuses[200] == len(tally.latencies)
     assert (tally.violations, tally.failed, dict(tally.errors)) == ([], 0, {})
-    for answer, words in ((_say(200, b"no"), "said b'no'"), (_say(500, b"oh"), "status 500")):
+    for answer, words in (
+        (_log_progress(200, b"no"), "said b'no'"),
+        (_log_progress(500, b"oh"), "status 500"),
+    ):
         async with _server(answer) as bad:
             tally = await Load([bad], 1, _Script(may_fail=True)).run(0.05, 0.1)
         assert words in tally.violations[0]
 
 
-@pytest.mark.parametrize("bad", [lambda writer: writer.transport.abort(), _say(503, b"{}")])
+@pytest.mark.parametrize("bad", [lambda writer: writer.transport.abort(), _log_progress(503, b"{}")])
 async def test_what_fails_is_asked_again_elsewhere(bad: Answer) -> None:
     """Where that may happen it is counted and no violation; elsewhere it is one."""
-    async with _server(_say(200, b"yes")) as good, _server(bad) as other:
+    async with _server(_log_progress(200, b"yes")) as good, _server(bad) as other:
         tally = await Load([other, good], 1, _Script(may_fail=True)).run(0.05, 0.2)
         assert sum(tally.errors.values()) > 0
         assert (tally.violations, tally.failed) == ([], 0)
@@ -153,15 +156,15 @@ def test_the_ledger_and_the_audit_find_what_must_not_be() -> None:
     ledger = Ledger()
     assert ledger.booked(0, SLOT, "a") is None
     assert "sold twice" in (ledger.booked(1, SLOT, "b") or "")
-    judge = people.judge
-    assert judge(ledger, 0, {"a": _item("a")}, {}) == []
-    assert "lost" in judge(ledger, 0, {}, {})[0]
-    assert "changed" in judge(ledger, 0, {"a": _item("a", seat_id="S02")}, {})[0]
-    assert "changed" in judge(ledger, 0, {"a": _item("a", status="cancelled")}, {})[0]
-    assert "doubled" in judge(ledger, 1, {"b": _item("b")}, {SLOT: "a"})[0]
-    assert "never confirmed" in judge(ledger, 0, {"a": _item("a"), "c": _item("c")}, {})[0]
+    check = people.check
+    assert check(ledger, 0, {"a": _item("a")}, {}) == []
+    assert "lost" in check(ledger, 0, {}, {})[0]
+    assert "changed" in check(ledger, 0, {"a": _item("a", seat_id="S02")}, {})[0]
+    assert "changed" in check(ledger, 0, {"a": _item("a", status="cancelled")}, {})[0]
+    assert "doubled" in check(ledger, 1, {"b": _item("b")}, {SLOT: "a"})[0]
+    assert "never confirmed" in check(ledger, 0, {"a": _item("a"), "c": _item("c")}, {})[0]
     ledger.cancelled.add("a")
-    assert judge(ledger, 0, {"a": _item("a", status="cancelled")}, {}) == []
+    assert check(ledger, 0, {"a": _item("a", status="cancelled")}, {}) == []
 
 
 def test_quantiles() -> None:

@@ -18,7 +18,7 @@ subprocess.run([sys.executable, "-c", "import sys; print(sys.dont_write_bytecode
 
 def test_bytecode_is_kept_though_not_beside_the_source() -> None:
     """Where a variable forbids it, each process would compile all that it imports."""
-    told = subprocess.run(
+    output = subprocess.run(
         [sys.executable, "-c", PROGRAM],
         cwd=ROOT / "scripts",
         env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1"},
@@ -26,4 +26,4 @@ def test_bytecode_is_kept_though_not_beside_the_source() -> None:
         text=True,
         check=True,
     )
-    assert told.stdout == f"False {ROOT}/.venv/bytecode\n"
+    assert output.stdout == f"False {ROOT}/.venv/bytecode\n"

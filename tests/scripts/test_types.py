@@ -14,12 +14,12 @@ from scripts.tools.cluster.cluster import ROOT
 @pytest.fixture
 def listed() -> set[Path]:
     """The Python files that git knows, without the tests."""
-    said = subprocess.run(
+    output = subprocess.run(
         ["git", "ls-files", "-z", "*.py", ":!tests"], cwd=ROOT, capture_output=True, text=True, check=False
     )
-    if said.returncode:
-        pytest.skip(f"git does not tell: {said.stderr.strip()}")
-    return {ROOT / name for name in filter(None, said.stdout.split("\0")) if (ROOT / name).exists()}
+    if output.returncode:
+        pytest.skip(f"git does not tell: {output.stderr.strip()}")
+    return {ROOT / name for name in filter(None, output.stdout.split("\0")) if (ROOT / name).exists()}
 
 
 def test_mypy_reads_every_file_that_git_lists(listed: set[Path], monkeypatch: pytest.MonkeyPatch) -> None:

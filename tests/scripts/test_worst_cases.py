@@ -7,7 +7,7 @@ from typing import get_args
 
 import pytest
 
-from deskraft.api.app import API_CALLS
+from deskraft.api.app import API_ROUTES
 from deskraft.api.core import pacing
 from deskraft.api.delivery.calendars import icalendar
 from deskraft.statemachine.accounts.audit import rules as audit
@@ -67,7 +67,7 @@ def test_every_command_timer_and_read_has_a_worst_case():
     kinds = {value for name, value in vars(timers).items() if name.endswith("_DUE")}
     assert {*get_args(Command), *kinds} - {case.covers for case in ENTRIES.values()} == set()
     measured = {case.route for case in REQUESTS.values() if case.method == "GET"}
-    assert {call.path for call in API_CALLS if call.method == "GET"} - measured == set()
+    assert {call.path for call in API_ROUTES if call.method == "GET"} - measured == set()
     assert NOT_LINEAR - ENTRIES.keys() == set()
 
 

@@ -1,4 +1,4 @@
-"""Fixed desks under faults, and the judge of them."""
+"""Fixed desks under faults, and the checker of them."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ ROOT = Path(__file__).resolve().parents[2]
 def _leader_reads_unproven(node: SimNode) -> None:
     assert node.core is not None
     core = node.core
-    core.leader_reads.ask = lambda on_index, own_term_applied, now: on_index(  # type: ignore[method-assign]
+    core.leader_reads.request = lambda on_index, own_term_applied, now: on_index(  # type: ignore[method-assign]
         core.guard.commit_index if core.guard.leading else -1
     )
 
@@ -48,9 +48,9 @@ def test_a_violation_is_told(tmp_path: Path) -> None:
     failed = _failing()
     directory, lines = write_report(failed, tmp_path)
     assert failed.violation in lines[-1]
-    told = (directory / "report.txt").read_text(encoding="utf-8")
-    assert f"again: {failed.job.command}" in told
-    assert " LEADS term " in told and " fault #" in told
+    output = (directory / "report.txt").read_text(encoding="utf-8")
+    assert f"again: {failed.job.command}" in output
+    assert " LEADS term " in output and " fault #" in output
     ElementTree.parse(directory / "run.svg")
 
 
@@ -163,14 +163,14 @@ def test_a_slow_link_that_overflows_is_broken() -> None:
     link = world.network.links["n1", "n2"]
     link.slow_until, link.bytes_per_second = 100.0, 1_000_000.0
     assert link.outgoing is not None
-    pieces = [bytes([number]) * 10_000 for number in range(20)]
-    for piece in pieces:
-        world.network.send("n1", "n2", piece)
+    chunks = [bytes([number]) * 10_000 for number in range(20)]
+    for chunk in chunks:
+        world.network.send("n1", "n2", chunk)
     assert link.outgoing is None
     world.nodes["n1"].paused_until = 100.0  # it says nothing of its own from here on
     world.timeline.run_until(2.0)
     arrived = [payload for payload in received if len(payload) == 10_000]
-    assert arrived == pieces[: len(arrived)]
+    assert arrived == chunks[: len(arrived)]
     assert 0 < len(arrived) <= MAX_UNSENT_BYTES // 10_000 + 2
 
 

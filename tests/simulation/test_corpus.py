@@ -32,7 +32,7 @@ def test_the_spread_leaves_nothing_out() -> None:
 
 def test_the_corpus_has_archives_with_and_without_erasure_on_both_sizes() -> None:
     worlds = [job.settings() for job in JOBS]
-    assert {(each.members, each.forgets_soon) for each in worlds if each.archives} == {
+    assert {(each.members, each.short_retention) for each in worlds if each.archives} == {
         (3, False),
         (3, True),
         (5, False),

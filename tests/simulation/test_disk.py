@@ -11,7 +11,7 @@ from types import FrameType
 import msgpack
 import pytest
 
-from deskraft.node.raft.membership import ConfigurationAt, birth
+from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.wal import SECTOR_BYTES, SECTOR_MARK, SegmentedLog, segment_name
 from scripts.tools.simulator.disk import PAGE_BYTES, SimDisk, SimulatedCrashError
@@ -23,11 +23,11 @@ from scripts.tools.simulator.nemesis.failpoints import (
     annotated_names,
     points,
 )
-from scripts.tools.simulator.nemesis.plan import BIRTH_SITES
+from scripts.tools.simulator.nemesis.plan import BOOTSTRAP_SITES
 
 LEAST_POINTS = 40
 SEGMENT_BYTES = 8 * SECTOR_BYTES
-BIRTH = ConfigurationAt(0, birth({"n1": ("n1:7000", "n1:8000")}))
+BOOTSTRAP_COMMAND = ConfigurationAt(0, bootstrap_configuration({"n1": ("n1:7000", "n1:8000")}))
 SEGMENT_POINTS = [name for name in points() if name.startswith("wal.")]
 
 
@@ -114,13 +114,13 @@ def _use_journal(disk: SimDisk, acknowledged: list[bytes]) -> None:
 @pytest.mark.parametrize("point", [name for name in SEGMENT_POINTS if not name.endswith("/error")])
 def test_a_journal_survives_a_crash_at_every_point(point: str, machine: bool) -> None:
     """What was acknowledged is found again, also when the machine stops right after the recovery."""
-    at_birth = point.startswith(BIRTH_SITES)
+    at_bootstrap = point.startswith(BOOTSTRAP_SITES)
     for trial in range(12):
         disk = SimDisk(random.Random(trial))
-        if not at_birth:
+        if not at_bootstrap:
             _leave_a_torn_end(disk)
         disk.failpoints.arm(point, nth=1 + trial // 4)
-        acknowledged = [] if at_birth else [b"whole"]
+        acknowledged = [] if at_bootstrap else [b"whole"]
         with contextlib.suppress(SimulatedCrashError, OSError):
             _use_journal(disk, acknowledged)
         disk.failpoints.disarm()
@@ -351,7 +351,7 @@ def _live_until_a_sync_fails(disk: SimDisk, failing_at: int) -> None:
 
     disk.enter = counting  # type: ignore[method-assign]  # a disk that breaks in the middle
     with contextlib.suppress(OSError):
-        identity = data_directory.read_identity(disk, "desks", "n1", BIRTH)
+        identity = data_directory.read_identity(disk, "desks", "n1", BOOTSTRAP_COMMAND)
         log = data_directory.open_storage(disk, identity, SEGMENT_BYTES).log
         for term in range(12):
             log.append([msgpack.packb([["v", term, "n1"]])], 0, b"")
@@ -361,5 +361,5 @@ def _live_until_a_sync_fails(disk: SimDisk, failing_at: int) -> None:
 
 def _member(disk: SimDisk) -> tuple[str, int]:
     """Who it is, and its term."""
-    identity = data_directory.read_identity(disk, "desks", "n1", BIRTH)
+    identity = data_directory.read_identity(disk, "desks", "n1", BOOTSTRAP_COMMAND)
     return identity.incarnation, data_directory.open_storage(disk, identity, SEGMENT_BYTES).journal.term

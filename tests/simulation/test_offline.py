@@ -88,7 +88,7 @@ def _prove_and_restore(world: World, images: list[dict[str, bytes]], tmp_path: P
     )
     key = RecoveryKey.generate()
     (tmp_path / "backup").write_bytes(
-        b"".join(backup.pieces(head, opened.state.freeze(), [key.backup_key], archive))
+        b"".join(backup.chunks(head, opened.state.freeze(), [key.backup_key], archive))
     )
     assert examine_backup(tmp_path / "backup", key).proved
     nodes = {f"m{number}": NodeAddress("127.0.0.1", number, "127.0.0.1", number) for number in (1, 2, 3)}

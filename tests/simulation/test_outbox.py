@@ -1,4 +1,4 @@
-"""The outbox under faults: told is what was committed, in order. That the judge of it complains is shown in
+"""The outbox under faults: told is what was committed, in order. That the checker of it complains is shown in
 `scripts.tools.planted_defects.planted_outbox`.
 """
 
@@ -9,11 +9,11 @@ from scripts.tools.simulator.world import World
 
 
 def test_every_event_is_told_whoever_dies() -> None:
-    told = once = 0
+    result = once = 0
     for seed in range(3):
         world = World(seed, hurried())
         world.run()
-        told += len(world.sinks.heard)
+        result += len(world.sinks.heard)
         once += len({(sink_id, place) for sink_id, place, _ in world.sinks.heard})
     assert once > 300
-    assert told > once, "some were told again, which is what the ids are for"
+    assert result > once, "some were told again, which is what the ids are for"

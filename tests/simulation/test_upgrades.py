@@ -19,7 +19,7 @@ FRESH = 20  # of each night
     ],
 )
 def test_a_cluster_is_upgraded_while_everything_else_goes_wrong(number: int) -> None:
-    """The world itself judges that nothing is lost, that members agree, and that the version has risen in the end."""
+    """The world itself checks that nothing is lost, that members agree, and that the version has risen in the end."""
     World(seed_of_run() + number, Settings(upgrades=True)).run()
 
 

@@ -1,4 +1,4 @@
-"""The judges of the clients' history find what they are for alone: every judge that looks into the members is switched off here."""
+"""The checkers of the clients' history find what they are for alone: every checker that looks into the members is switched off here."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays
 from scripts.tools.members.virtual import ViolationError
-from scripts.tools.simulator.judge import Judge
+from scripts.tools.simulator.checker import Checker
 from scripts.tools.simulator.workloads.readers import Readers
 from scripts.tools.simulator.world import Settings, World
 
@@ -22,10 +22,10 @@ FAULTS = ("crash", "crash", "isolate", "halves", "pause", "freeze", "transfer")
 
 
 def blind_all_but_the_history(patch: pytest.MonkeyPatch) -> None:
-    """The judges that look into members see nothing, and neither do those who read the feed."""
+    """The checkers that look into members see nothing, and neither do those who read the feed."""
     for method in BLIND:
-        patch.setattr(Judge, method, lambda *_: None)
-    patch.setattr(Readers, "judge", lambda *_: None)
+        patch.setattr(Checker, method, lambda *_: None)
+    patch.setattr(Readers, "check", lambda *_: None)
 
 
 Plant = Callable[[pytest.MonkeyPatch], None]
@@ -44,11 +44,11 @@ def _lose_bookings(patch: pytest.MonkeyPatch) -> None:
     """Every fiftieth booking is confirmed to its user, and not kept: the same on all members, so that their digests agree."""
     keep = BookingStore.add
 
-    def forget(self: BookingStore, booking: Booking) -> None:
+    def purge(self: BookingStore, booking: Booking) -> None:
         if int(booking.id.strip("b").partition(".")[0]) % 50:
             keep(self, booking)
 
-    patch.setattr(BookingStore, "add", forget)
+    patch.setattr(BookingStore, "add", purge)
 
 
 def _free_seats(patch: pytest.MonkeyPatch) -> None:

@@ -48,7 +48,7 @@ class Crowd(World):
     """Spaces are open around the clock, so that bookings and waits reach across midnight. `mirror` is given every entry too."""
 
     def __init__(self, seed, version, mirror=None, *, policies=True, seats=3):
-        self.dice, self.mirror, self.policies = Random(seed), mirror, policies
+        self.rng, self.mirror, self.policies = Random(seed), mirror, policies
         self.names = 0
         state = State()
         state.version = version
@@ -71,17 +71,17 @@ class Crowd(World):
 
     def step(self, most=3):
         """One entry with up to that many commands; returns them with their outcomes."""
-        dice = self.dice
+        rng = self.rng
         self.now_ms += (
-            dice.choice((0, 1, 1_000, 60_000)) if dice.random() < 0.97 else dice.randint(1, 5) * HOUR_MS
+            rng.choice((0, 1, 1_000, 60_000)) if rng.random() < 0.97 else rng.randint(1, 5) * HOUR_MS
         )
         for person in PEOPLE:
-            if f"s-{person}" not in self.state.accounts.sessions and dice.random() < 0.2:
+            if f"s-{person}" not in self.state.accounts.sessions and rng.random() < 0.2:
                 self.do(SetBlocked(person, False), session="s-root")
                 self._log_in(person)
         if "s-root" not in self.state.accounts.sessions or self.state.session("s-root", self.now_ms) is None:
             self.do(OpenSession("s-root", "root", "hash-root", "", MONTH_MS), scope="login:root")
-        made = [self._command() for _ in range(dice.randint(1, most))]
+        made = [self._command() for _ in range(rng.randint(1, most))]
         outcomes = self.batch(*(self.envelope(command, session=f"s-{by}") for by, command in made))
         return [(command, outcome) for (_, command), outcome in zip(made, outcomes, strict=True)]
 
@@ -96,127 +96,127 @@ class Crowd(World):
         )
 
     def _want(self, booking_id="", *, anywhere=False):
-        dice = self.dice
-        space = self.state.spaces.by_id[dice.choice(SPACES)]
+        rng = self.rng
+        space = self.state.spaces.by_id[rng.choice(SPACES)]
         step = space.slot_cells
-        day = self.now_ms // CELL_MS // CELLS_PER_DAY + dice.randrange(DAYS)
-        start = day * CELLS_PER_DAY + dice.choice((0, 2, 18, 20, 22, 23)) * HOUR // step * step
+        day = self.now_ms // CELL_MS // CELLS_PER_DAY + rng.randrange(DAYS)
+        start = day * CELLS_PER_DAY + rng.choice((0, 2, 18, 20, 22, 23)) * HOUR // step * step
         week, month = (TODAY + (day - TODAY) // length * length for length in (2, 5))
         periods = [
             (first * CELLS_PER_DAY, (first + n) * CELLS_PER_DAY) for first, n in ((week, 2), (month, 5))
         ]
         grid = DayGrid(space.revision, step, self._windows(step), *periods)
-        seat_id = "" if anywhere or not space.seats else dice.choice(space.seats[:2] + space.seats[-2:]).id
-        return BookSeat(booking_id or self._name(), space.id, seat_id, start, dice.choice((1, 2, 2, 4)), grid)
+        seat_id = "" if anywhere or not space.seats else rng.choice(space.seats[:2] + space.seats[-2:]).id
+        return BookSeat(booking_id or self._name(), space.id, seat_id, start, rng.choice((1, 2, 2, 4)), grid)
 
     def _command(self):
-        dice, state = self.dice, self.state
-        person, roll = dice.choice(PEOPLE), dice.random()
+        rng, state = self.rng, self.state
+        person, roll = rng.choice(PEOPLE), rng.random()
         live = [each for each in state.bookings.by_id.values() if each.status in LIVE]
         live = [each for each in live if each.end_cell * CELL_MS > self.now_ms]
         if roll < 0.2 or not live:
-            return dice.choice((person, "root")), self._want()
+            return rng.choice((person, "root")), self._want()
         if roll < 0.52:
-            anywhere = dice.random() < 0.6
-            attributes = ("window",) if anywhere and dice.random() < 0.2 else ()
-            wishes = (Condition("height", "at-least", 2),) if anywhere and dice.random() < 0.2 else ()
+            anywhere = rng.random() < 0.6
+            attributes = ("window",) if anywhere and rng.random() < 0.2 else ()
+            wishes = (Condition("height", "at-least", 2),) if anywhere and rng.random() < 0.2 else ()
             return person, JoinWaitlist(self._name(), self._want(anywhere=anywhere), attributes, wishes)
-        booking = dice.choice(live)
+        booking = rng.choice(live)
         if roll < 0.62:
             return booking.user_id, CancelBooking(booking.id)
         if roll < 0.67:
             return booking.user_id, self._move(booking)
         if roll < 0.69:
-            return "root", AnswerRequest(booking.id, dice.random() < 0.5)
+            return "root", AnswerRequest(booking.id, rng.random() < 0.5)
         if roll < 0.8:
-            return self._several(dice.choice((person, "root")), booking)
+            return self._several(rng.choice((person, "root")), booking)
         return "root", self._administration(person)
 
     def _move(self, booking):
         return MoveBooking(want=self._want(booking.id), from_revision=booking.revision)
 
     def _several(self, person, booking):
-        dice, known = self.dice, self.state.bookings
-        items = tuple(self._want() for _ in range(dice.randint(2, 6)))
-        kind = dice.randrange(6)
+        rng, known = self.rng, self.state.bookings
+        items = tuple(self._want() for _ in range(rng.randint(2, 6)))
+        kind = rng.randrange(6)
         if kind == 0:
             return person, BookTogether(items[:2])
         if kind == 1:
             days = (booking.space_id, booking.start_cell, booking.start_cell + CELLS_PER_DAY)
             return booking.user_id, GiveUpDays((days,), "")
         if kind == 2:
-            return "root", ImportBookings((BookFor(dice.choice(PEOPLE), "", "", items[0]),))
+            return "root", ImportBookings((BookFor(rng.choice(PEOPLE), "", "", items[0]),))
         if kind == 3 or not known.series:
             return person, BookSeries(self._name(), "daily", False, items)
-        series = dice.choice(list(known.series.values())[-3:])
+        series = rng.choice(list(known.series.values())[-3:])
         if kind == 4:
             return series.user_id, CancelSeries(series.id, "", "")
         moves = tuple(self._move(known.by_id[each]) for each in series.booking_ids if each in known.by_id)
         return series.user_id, MoveSeries(series.id, moves)
 
     def _policy(self, *, of_space=False):
-        dice = self.dice
+        rng = self.rng
         limits = {
-            "horizon_days": 2, "longest_minutes": 180, "live_bookings": dice.choice((2, 4, 12)), "daily_bookings": 2,
+            "horizon_days": 2, "longest_minutes": 180, "live_bookings": rng.choice((2, 4, 12)), "daily_bookings": 2,
             "one_seat_at_a_time": True, "cancel_cutoff_minutes": 60, "gap_minutes": 90, "daily_minutes": 300,
-            "weekly_minutes": 480, "monthly_minutes": dice.choice((600, 3_000)), "one_seat_everywhere": of_space,
+            "weekly_minutes": 480, "monthly_minutes": rng.choice((600, 3_000)), "one_seat_everywhere": of_space,
             "notice_minutes": 120, "approval_minutes": 200,
         }  # fmt: skip
         return Policy(
-            **{name: limit for name, limit in limits.items() if self.policies and dice.random() < 0.25}
+            **{name: limit for name, limit in limits.items() if self.policies and rng.random() < 0.25}
         )
 
     def _details(self, space, seat_id):
-        dice = self.dice
+        rng = self.rng
         start = self._want().start_cell
         fields = spaces.rules_of(self.state, space.id).seat_fields
         return SeatDetails(
-            space.id, seat_id, seat_id, dice.choice(("", "hall", "red", "blue")), dice.choice(((), ("window",))),
-            outages=(Outage(start, start + 4 * HOUR, ""),) if dice.random() < 0.3 else (),
-            values=(FieldValue("height", dice.randint(1, 3)),) if fields else (),
+            space.id, seat_id, seat_id, rng.choice(("", "hall", "red", "blue")), rng.choice(((), ("window",))),
+            outages=(Outage(start, start + 4 * HOUR, ""),) if rng.random() < 0.3 else (),
+            values=(FieldValue("height", rng.randint(1, 3)),) if fields else (),
         )  # fmt: skip
 
     def _administration(self, person):
-        dice, state = self.dice, self.state
-        space = state.spaces.by_id[dice.choice(SPACES)]
+        rng, state = self.rng, self.state
+        space = state.spaces.by_id[rng.choice(SPACES)]
         known = sorted(state.occupancy.seat_ids(space.id))
         seat_ids = [*known, *(f"S{len(known) + more}" for more in range(2) if len(known) % 8 < 5)]
-        kind = dice.randrange(12 if self.policies else 7)
+        kind = rng.randrange(12 if self.policies else 7)
         if kind < 3:
             return self._revision(space)
         if kind < 5:
-            details = replace(self._details(space, dice.choice(seat_ids)), retired=dice.random() < 0.2)
+            details = replace(self._details(space, rng.choice(seat_ids)), retired=rng.random() < 0.2)
             touched = spaces.affected_by_seat(state, details, self.now_ms)
             return PutSeat(space.revision, details.seat_id not in known, details, self._consent(touched))
         if kind < 7:
-            chosen = dice.sample(seat_ids, min(len(seat_ids), 5))
+            chosen = rng.sample(seat_ids, min(len(seat_ids), 5))
             seats = tuple(replace(self._details(space, each), outages=()) for each in chosen)
             return ImportSeats((SeatsOfSpace(space.id, space.revision, seats),))
         if kind < 9:
-            people = dice.sample(PEOPLE, 4)
-            return ChangeGroup(dice.choice(GROUPS), tuple(people[:2]), tuple(people[2:]))
+            people = rng.sample(PEOPLE, 4)
+            return ChangeGroup(rng.choice(GROUPS), tuple(people[:2]), tuple(people[2:]))
         if kind == 9:
             start = self._want().start_cell
-            own = (OwnPolicy(space.id, self._policy()),) * dice.randint(0, 1)
-            return SetLimits(person, own, dice.choice(((0, 0), (start, start + 6 * HOUR))))
-        return SetCheckIn(space.id, dice.choice((0, 15))) if kind == 10 else SetBlocked(person, True)
+            own = (OwnPolicy(space.id, self._policy()),) * rng.randint(0, 1)
+            return SetLimits(person, own, rng.choice(((0, 0), (start, start + 6 * HOUR))))
+        return SetCheckIn(space.id, rng.choice((0, 15))) if kind == 10 else SetBlocked(person, True)
 
     def _revision(self, space):
-        dice = self.dice
-        zones = tuple(ZoneRules(each, (each,), dice.choice((0, 600, 1_500))) for each in sorted(GROUPS))
+        rng = self.rng
+        zones = tuple(ZoneRules(each, (each,), rng.choice((0, 600, 1_500))) for each in sorted(GROUPS))
         rules = SpaceRules(
             space.id,
-            retired=dice.random() < 0.03,
-            week=dice.choice(((), (), (Hours(0, 1440),) * 7)),
+            retired=rng.random() < 0.03,
+            week=rng.choice(((), (), (Hours(0, 1440),) * 7)),
             policy=self._policy(of_space=True),
-            zones=zones[: dice.randint(0, 2) if self.policies else 0],
-            group_policies=(GroupPolicy("red", self._policy()),) * dice.randint(0, 1),
+            zones=zones[: rng.randint(0, 2) if self.policies else 0],
+            group_policies=(GroupPolicy("red", self._policy()),) * rng.randint(0, 1),
             seat_fields=(HEIGHT,) if self.state.version > 1 else (),
         )
-        minutes = dice.choice((60, 60, 60, 120))
+        minutes = rng.choice((60, 60, 60, 120))
         start = self._want().start_cell
-        closing = ((start, start + 3 * HOUR), (start + 20 * HOUR, start + 30 * HOUR))[: dice.randint(0, 2)]
-        until_cell = MAX_CELL if dice.random() < 0.9 else start + CELLS_PER_DAY
+        closing = ((start, start + 3 * HOUR), (start + 20 * HOUR, start + 30 * HOUR))[: rng.randint(0, 2)]
+        until_cell = MAX_CELL if rng.random() < 0.9 else start + CELLS_PER_DAY
         change = ReviseSpace(
             space.id, space.revision, "HQ", "UTC", minutes, rules, closing, until_cell, self._consent([]), self._windows(minutes // 5)
         )  # fmt: skip
@@ -226,5 +226,5 @@ class Crowd(World):
 
     def _consent(self, touched):
         return ChangeConsent(
-            spaces.token_of(touched or []), self.dice.choice(("keep", "cancel", "cancel")), ""
+            spaces.token_of(touched or []), self.rng.choice(("keep", "cancel", "cancel")), ""
         )

@@ -1,4 +1,4 @@
-"""What a fixed log does, as one hash: to notice when a rule has changed and `RULES_VERSION` has not.
+"""What a fixed log does, as one hash: to notice when a rule has changed and `FINGERPRINT_REVISION` has not.
 
     python -m tests.statemachine.outcomes            pins what the log does now, beside the version
     python -m tests.statemachine.outcomes --record   first makes the log anew, from what the tests of the rules put to their states
@@ -22,7 +22,7 @@ from weakref import WeakKeyDictionary
 import msgspec
 import pytest
 
-from deskraft.statemachine.rules_fingerprint import RULES_VERSION
+from deskraft.statemachine.rules_fingerprint import FINGERPRINT_REVISION
 from deskraft.statemachine.state import Applied, State
 from deskraft.statemachine.versions import VERSION, VERSIONS
 
@@ -47,10 +47,10 @@ def today() -> Pinned:
         state.version = VERSION
         for index, payload in enumerate(payloads, 1):
             applied = state.apply(index, payload)
-            chain.update(repr(_told((applied.results, applied.events))).encode())
+            chain.update(repr(_summarise((applied.results, applied.events))).encode())
         for table in state.freeze().tables.values():
-            chain.update(repr([_told(row) for run in table.runs() for row in run]).encode())
-    return Pinned(RULES_VERSION, chain.hexdigest())
+            chain.update(repr([_summarise(row) for run in table.runs() for row in run]).encode())
+    return Pinned(FINGERPRINT_REVISION, chain.hexdigest())
 
 
 def pinned() -> Pinned:
@@ -61,11 +61,13 @@ def pinned() -> Pinned:
 _fields = cache(msgspec.structs.fields)
 
 
-def _told(value: Any) -> Any:
+def _summarise(value: Any) -> Any:
     if isinstance(value, msgspec.Struct):
         held = ((field, getattr(value, field.name)) for field in _fields(type(value)))
-        return type(value).__name__, [(field.name, _told(it)) for field, it in held if it != field.default]
-    return [_told(each) for each in value] if isinstance(value, list | tuple) else value
+        return type(value).__name__, [
+            (field.name, _summarise(it)) for field, it in held if it != field.default
+        ]
+    return [_summarise(each) for each in value] if isinstance(value, list | tuple) else value
 
 
 class _Recorder:

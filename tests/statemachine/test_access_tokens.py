@@ -55,7 +55,7 @@ def world() -> World:
     return world
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -67,7 +67,7 @@ def test_a_program_acts_for_its_person(world: World) -> None:
         "not for others"
     )
     assert world.do(CancelBooking("b1"), scope="ann", session="t1").ok
-    sound(world)
+    assert_valid(world)
     assert needed(MakeToken("t", "n", b"", ("x",), 1), 1) == 2
 
 
@@ -118,7 +118,7 @@ def test_what_ends_a_token(world: World, command: Command, session: str, lives: 
         not lives
     )
     assert world.do(world.booking("b1"), scope="ann", session="t1").ok == lives
-    sound(world)
+    assert_valid(world)
 
 
 def test_an_administrator_ends_tokens_of_who_is_logged_in_nowhere(world: World) -> None:
@@ -132,7 +132,7 @@ def test_time_ends_a_token(world: World) -> None:
     world.now_ms += 30 * DAY_MS
     assert world.do(world.booking("b1"), scope="ann", session="t1").code == "unauthenticated"
     assert list(world.state.accounts.tokens) == ["t2"]
-    sound(world)
+    assert_valid(world)
 
 
 def test_its_use_is_noted_once_a_day(world: World) -> None:
@@ -144,7 +144,7 @@ def test_its_use_is_noted_once_a_day(world: World) -> None:
         assert world.applied.events == []
         assert world.state.accounts.tokens["t1"].used_at_ms == noted
     assert world.do(NoteTokenUse("gone"), scope="token-use").ok
-    sound(world)
+    assert_valid(world)
 
 
 def test_the_audit_names_the_token() -> None:
@@ -157,7 +157,7 @@ def test_the_audit_names_the_token() -> None:
         ("root", "one", "t1"),
         ("root", "two", ""),
     ]
-    sound(world)
+    assert_valid(world)
 
 
 def test_nothing_is_left_of_a_token_that_was_refused(world: World, monkeypatch: pytest.MonkeyPatch) -> None:

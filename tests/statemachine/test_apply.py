@@ -16,7 +16,7 @@ from deskraft.statemachine.limits import KEY_SHARE
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, KEEP_NODE_KEY_MS, encode_batch
 from deskraft.statemachine.state import State
 from deskraft.statemachine.store import idempotency
-from scripts.tools.model.builders import DAY_MS, NOW_MS, World, birth
+from scripts.tools.model.builders import DAY_MS, NOW_MS, World, bootstrap_command
 from scripts.tools.model.checker import complaints
 
 EVE = RegisterUser("eve", "eve", "eve", "hash")
@@ -272,7 +272,7 @@ def test_indexes_rise() -> None:
 
 
 def test_the_digest_covers_index_payload_and_outcomes() -> None:
-    payload = encode_batch(NOW_MS, [World(populated=False).envelope(birth())])
+    payload = encode_batch(NOW_MS, [World(populated=False).envelope(bootstrap_command())])
     digests = []
     for index, data in ((1, payload), (2, payload), (1, payload + b"x")):
         state = State()

@@ -57,12 +57,14 @@ def a_space(**limits: int | bool) -> World:
     return world
 
 
-def answer(world: World, booking_id: str = "b1", *, approved: bool = True, by: str = "bob") -> Outcome:
+def decide_request(
+    world: World, booking_id: str = "b1", *, approved: bool = True, by: str = "bob"
+) -> Outcome:
     return world.do(AnswerRequest(booking_id, approved), session=f"s-{by}")
 
 
 def decline(world: World, booking_id: str = "b1") -> Outcome:
-    return answer(world, booking_id, approved=False)
+    return decide_request(world, booking_id, approved=False)
 
 
 def status(world: World, booking_id: str = "b1") -> str:
@@ -84,7 +86,7 @@ def at(world: World, cell: int, minutes: int = 0) -> None:
     world.batch()
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -98,8 +100,8 @@ def test_a_request_holds_its_place_until_it_is_approved() -> None:
     assert events(world) == [BookingRequested]
     assert world.book("b2", user="root").code == "seat-taken"
     assert decline(world, "b2").code == "booking-not-found"
-    sound(world)
-    assert answer(world).ok
+    assert_valid(world)
+    assert decide_request(world).ok
     assert events(world) == [BookingApproved]
     assert status(world) == "confirmed"
     assert steps(world) == [("requested", "ann"), ("confirmed", "bob")]
@@ -107,7 +109,7 @@ def test_a_request_holds_its_place_until_it_is_approved() -> None:
     assert (record.actor, record.what, record.subject, record.detail) == (
         "bob", "request-approved", "ann", "b1",
     )  # fmt: skip
-    sound(world)
+    assert_valid(world)
 
 
 def test_what_was_declined_is_free_again_and_says_why() -> None:
@@ -119,25 +121,25 @@ def test_what_was_declined_is_free_again_and_says_why() -> None:
     assert (event.by_user_id, event.reason) == ("bob", "a workshop")
     assert steps(world) == [("requested", "ann"), ("declined", "bob")]
     assert world.book("b2").ok
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_request_is_answered_once() -> None:
     """The same answer again changes nothing; another one is told."""
     world = a_space()
     assert world.book().ok
-    assert answer(world).ok
-    assert answer(world).ok
+    assert decide_request(world).ok
+    assert decide_request(world).ok
     assert events(world) == []
     assert decline(world).code == "not-requested"
     assert world.book("b2", "A2").ok
     assert decline(world, "b2").ok
     assert decline(world, "b2").ok
     assert events(world) == []
-    assert answer(world, "b2").code == "not-requested"
+    assert decide_request(world, "b2").code == "not-requested"
     assert world.book("b3", "A3").ok
     assert world.cancel("b3").ok
-    assert answer(world, "b3").code == decline(world, "b3").code == "not-requested"
+    assert decide_request(world, "b3").code == decline(world, "b3").code == "not-requested"
 
 
 def test_nobody_else_can_answer() -> None:
@@ -145,11 +147,11 @@ def test_nobody_else_can_answer() -> None:
     world = a_space()
     assert world.do(SetStaff("bob", ("loft",)), session="s-root").ok
     assert world.book().ok
-    assert answer(world, by="ann").code == "forbidden"
-    assert answer(world).code == "booking-not-found"
+    assert decide_request(world, by="ann").code == "forbidden"
+    assert decide_request(world).code == "booking-not-found"
     assert world.do(SetDeputies(("bob",)), session="s-ann").ok
-    assert answer(world).code == "forbidden"
-    assert answer(world, by="root").ok
+    assert decide_request(world).code == "forbidden"
+    assert decide_request(world, by="root").ok
 
 
 def test_staff_does_not_ask() -> None:
@@ -164,7 +166,7 @@ def test_staff_does_not_ask() -> None:
     assert world.do(SetDeputies(("bob",)), session="s-ann").ok
     assert world.do(BookFor("ann", "", "", world.booking("b4", "A4")), session="s-bob").ok
     assert steps(world, "b4") == [("requested", "bob")]
-    sound(world)
+    assert_valid(world)
 
 
 def test_it_counts_against_limits() -> None:
@@ -179,7 +181,7 @@ def test_several_at_once_are_requests_too() -> None:
     world = a_space()
     assert world.do(BookTogether((world.booking("b1"), world.booking("b2", "A2"))), session="s-ann").ok
     assert (status(world, "b1"), status(world, "b2")) == ("requested", "requested")
-    sound(world)
+    assert_valid(world)
 
 
 # --- where ----------------------------------------------------------------------------------------------------------
@@ -193,9 +195,9 @@ def test_a_zone_a_group_and_a_person_can_have_it_their_own_way() -> None:
     room = SeatDetails("hq", "A1", "A1", zone="rooms")
     assert world.do(PutSeat(revision, False, room, consent), session="s-root").ok
     assert world.do(PutGroup("founders", "Founders", new=True), session="s-root").ok
-    of_founders = GroupPolicy("founders", Policy(approval_minutes=30))
+    of_initial_members = GroupPolicy("founders", Policy(approval_minutes=30))
     zone = ZoneRules("rooms", (), approval_minutes=45)
-    assert world.set_rules(SpaceRules("hq", zones=(zone,), group_policies=(of_founders,))).ok
+    assert world.set_rules(SpaceRules("hq", zones=(zone,), group_policies=(of_initial_members,))).ok
     assert world.booked("b1", "A1").status == "requested"
     assert world.state.requests.open["b1"].due_ms == NOW_MS + 45 * MINUTE_MS
     assert world.booked("b2", "A2").status == "confirmed"
@@ -203,7 +205,7 @@ def test_a_zone_a_group_and_a_person_can_have_it_their_own_way() -> None:
     assert world.do(SetLimits("bob", (own,), (0, 0)), session="s-root").ok
     assert world.booked("b3", "A3", user="bob").status == "requested"
     assert world.state.requests.open["b3"].due_ms == NOW_MS + 15 * MINUTE_MS
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_zone_needs_groups_or_approval() -> None:
@@ -232,7 +234,7 @@ def test_it_lapses_by_time_in_the_log(ahead: int) -> None:
     at(world, NOW_CELL, KEPT_MINUTES)
     assert steps(world) == [("requested", "ann"), ("declined", "")]
     assert world.do(later, session="s-ann").ok
-    sound(world)
+    assert_valid(world)
 
 
 def test_the_line_waits_behind_it() -> None:
@@ -246,7 +248,7 @@ def test_the_line_waits_behind_it() -> None:
     assert (status(world, "b1"), status(world, "b2")) == ("declined", "requested")
     assert world.do(AnswerRequest("b2", approved=True), session="s-root").ok
     assert steps(world, "b2") == [("promoted", "bob"), ("confirmed", "root")]
-    sound(world)
+    assert_valid(world)
 
 
 def test_it_can_be_given_up_at_any_time() -> None:
@@ -256,9 +258,9 @@ def test_it_can_be_given_up_at_any_time() -> None:
     assert world.cancel("b1").ok
     assert steps(world) == [("requested", "ann"), ("cancelled", "ann")]
     assert world.book("b2").ok
-    assert answer(world, "b2").ok
+    assert decide_request(world, "b2").ok
     assert world.cancel("b2").code == "too-late-to-cancel"
-    sound(world)
+    assert_valid(world)
 
 
 def test_nobody_is_expected_before_it_is_approved() -> None:
@@ -270,10 +272,10 @@ def test_nobody_is_expected_before_it_is_approved() -> None:
     assert world.state.check_ins.expected == {}
     assert world.do(WriteNote("b1", "by the window"), session="s-ann").ok
     assert status(world) == "requested"
-    assert answer(world).ok
+    assert decide_request(world).ok
     assert list(world.state.check_ins.expected) == ["b1"]
     assert world.do(CheckIn("b1"), session="s-ann").ok
-    sound(world)
+    assert_valid(world)
 
 
 def test_who_asks_for_the_seat_that_they_sit_on_is_there_once_it_is_approved() -> None:
@@ -284,14 +286,14 @@ def test_who_asks_for_the_seat_that_they_sit_on_is_there_once_it_is_approved() -
     assert world.do(BookFor("", "", "", world.booking(), here=True), session="s-ann").ok
     assert events(world) == [BookingRequested]
     at(world, FREE_CELL, 40)
-    assert answer(world).ok
+    assert decide_request(world).ok
     assert events(world) == [BookingApproved, BookingCheckedIn]
     at(world, FREE_CELL, 50)
     assert (status(world), is_checked_in(world.state, world.state.bookings.by_id["b1"])) == (
         "confirmed",
         True,
     )
-    sound(world)
+    assert_valid(world)
 
 
 def test_an_erased_account_asks_for_nothing() -> None:
@@ -300,7 +302,7 @@ def test_an_erased_account_asks_for_nothing() -> None:
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert world.state.requests.open == {}
     assert world.book("b2", user="bob").ok
-    sound(world)
+    assert_valid(world)
 
 
 # --- moving ---------------------------------------------------------------------------------------------------------
@@ -314,7 +316,7 @@ def move(
         MoveBooking(revision, world.booking("b1", seat, start, space=space)), session=f"s-{by}"
     )
     assert isinstance(outcome.result, Booking), outcome
-    sound(world)
+    assert_valid(world)
     return outcome.result.status
 
 
@@ -323,7 +325,7 @@ def test_another_time_has_to_be_approved_anew() -> None:
     world = a_space()
     assert world.book().ok
     assert move(world, "A2") == "requested"
-    assert answer(world).ok
+    assert decide_request(world).ok
     assert move(world, "A3") == "confirmed"
     assert move(world, "A3", FREE_CELL + HOUR) == "requested"
     assert list(world.state.requests.open) == ["b1"]
@@ -335,15 +337,15 @@ def test_another_time_has_to_be_approved_anew() -> None:
 def test_who_has_checked_in_and_asks_for_more_is_no_no_show(by_moving: bool) -> None:
     world = a_space()
     assert world.do(SetCheckIn("hq", 10), session="s-root").ok
-    assert world.book().ok and answer(world).ok
+    assert world.book().ok and decide_request(world).ok
     at(world, FREE_CELL, -10)
     assert world.do(CheckIn("b1"), session="s-ann").ok
     longer = MoveBooking(world.state.bookings.by_id["b1"].revision, world.booking(slots=2))
     assert world.do(longer, session="s-ann").ok and status(world) == "requested"
-    assert move(world, "A2", by="bob") if by_moving else answer(world).ok
+    assert move(world, "A2", by="bob") if by_moving else decide_request(world).ok
     at(world, FREE_CELL, 20)
     assert status(world) == "confirmed"
-    sound(world)
+    assert_valid(world)
 
 
 def test_what_staff_moves_is_approved() -> None:
@@ -403,7 +405,7 @@ def test_whatever_happens_a_held_place_is_not_lost(acts: list[tuple[str, Any]]) 
                 assert (kind, user in ("bob", "root")) in (("answer", True), ("move", True))
             if each.status in LIVE and after.status not in LIVE:
                 assert kind in ("wait", "cancel", "answer") or world.now_ms > NOW_MS
-        sound(world)
+        assert_valid(world)
     assert not any(
         isinstance(event, SeatBooked) and event.booking.user_id == "ann" and not event.by_user_id
         for _, _, event in world.state.feed.after((0, 0), 1000)

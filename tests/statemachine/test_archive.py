@@ -122,7 +122,7 @@ def test_a_frozen_view_keeps_its_usage(world: World) -> None:
     changes: tuple[Callable[[], None], ...] = (
         lambda: archive.add_usage(booking),
         lambda: archive.add_usage(replace(booking, user_id="another")),
-        lambda: archive.forget_usage(booking.user_id, [booking.space_id]),
+        lambda: archive.purge_usage(booking.user_id, [booking.space_id]),
     )
     for change in changes:
         views.append((world.state.freeze(), world.state.checksum()))
@@ -187,15 +187,15 @@ def test_a_retention_period_goes_by_time_alone(world: World) -> None:
 
 
 def test_spliced_pages_are_a_list() -> None:
-    dice, pages, model = random.Random(1), SplicedPages[int](), list[int]()
+    rng, pages, model = random.Random(1), SplicedPages[int](), list[int]()
     with limited({"deskraft.statemachine.store.paged_list.PAGE_ITEMS": 4}):
         for number in range(600):
             view, before = pages.view(), model.copy()
             pages.append(number)
             model.append(number)
-            if dice.random() < 0.2:
-                first = dice.randrange(len(model))
-                some = pages.slice(first, dice.randrange(12))
+            if rng.random() < 0.2:
+                first = rng.randrange(len(model))
+                some = pages.slice(first, rng.randrange(12))
                 assert some == model[first : first + len(some)]
                 pages.splice(first, len(some), some[1::2])
                 model[first : first + len(some)] = some[1::2]

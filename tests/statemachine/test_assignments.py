@@ -93,6 +93,6 @@ def test_dates_follow_new_time_zone_data():
 def test_retention_forgets_only_the_holders_of_ended_assignments():
     world = Office().upgrade()
     assert (world.assign(last_day=DATE), world.assign(id="f2", seat_id="A2")) == ("ok", "ok")
-    world.state.assignments.forget_holders_before("hq", (TODAY + 5) * 288)
+    world.state.assignments.purge_holders_before("hq", (TODAY + 5) * 288)
     assert [each.id for each in world.state.assignments.of_user("ann")] == ["f2"]
     world.restart()

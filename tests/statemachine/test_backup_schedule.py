@@ -35,8 +35,8 @@ def test_an_administrator_sets_it_and_it_stays() -> None:
     assert restored.backup_schedule == [BackupSchedule(1_440, 7, "/var/backups/deskraft")]
     assert restored.checksum() == made.state.checksum()
     assert made.do(OFF, session="s-root").ok and made.state.backup_schedule == []
-    told = [(each.what, each.detail) for each in made.state.audit]
-    assert told[-2:] == [
+    result = [(each.what, each.detail) for each in made.state.audit]
+    assert result[-2:] == [
         ("backups-scheduled", "every 1440 minutes to /var/backups/deskraft, 7 kept"),
         ("backups-ended", ""),
     ]

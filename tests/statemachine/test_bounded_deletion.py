@@ -133,11 +133,11 @@ def test_erasure_affects_earlier_events_and_later_views_only(monkeypatch):
     add(1, "ann")
     add(2, "bob")
     earlier = feed.view()
-    feed.forget("ann")
+    feed.purge("ann")
     add(3, "ann")
     assert shown(feed.after(BEGINNING, 9)) == [(ERASED, ""), ("bob", "ill"), ("ann", "ill")]
     assert shown(next(earlier.runs())) == [("ann", "ill"), ("bob", "ill")]
-    feed.forget_before({"hq": limits.MAX_CELL})
+    feed.purge_before({"hq": limits.MAX_CELL})
     add(4, "eve")
     assert shown(row for run in feed.view().runs() for row in run) == [
         (ERASED, ""),
@@ -149,13 +149,13 @@ def test_erasure_affects_earlier_events_and_later_views_only(monkeypatch):
 def test_the_expiry_queue_answers_as_a_scan_would(monkeypatch):
     monkeypatch.setattr(expiry_queue, "STALE_ENDS_KEPT", 0)
     monkeypatch.setattr(expiry_queue, "COMPACTED_AT_ONCE", 2)
-    dice, rows = random.Random(1), {}
+    rng, rows = random.Random(1), {}
     queue = expiry_queue.ExpiryQueue(rows)
     for now_ms in range(3_000):
-        key = str(dice.randrange(30))
+        key = str(rng.randrange(30))
         before = rows.pop(key, None)
-        if dice.random() < 0.6:
-            rows[key] = Session(key, "ann", 0, 0, 0, now_ms + dice.randrange(200), "1.0")
+        if rng.random() < 0.6:
+            rows[key] = Session(key, "ann", 0, 0, 0, now_ms + rng.randrange(200), "1.0")
             queue.note(key, rows[key], before)
         queue.compact()
         over = [each for each in rows.values() if each.expires_at_ms <= now_ms]

@@ -14,7 +14,7 @@ from deskraft.statemachine.booking.bookings import placement
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.policies import answer_due_ms
+from deskraft.statemachine.booking.policies import approval_due_ms
 from deskraft.statemachine.booking.series.model import BookSeries, GiveUpDays, MoveSeries
 from deskraft.statemachine.booking.waitlist import promotion
 from deskraft.statemachine.booking.waitlist import refit as waitlist_refit
@@ -45,17 +45,17 @@ def drain(world):
 
 
 def could_have(state, waiter, seat_id):
-    """Judged as a booking would be, without the code that serves the waitlist."""
+    """Checked as a booking would be, without the code that serves the waitlist."""
     context = ApplyContext(state.index, state.now_ms)
     want = replace(fitted(state, waiter).want, seat_id=seat_id)
-    standing = state.accounts.standings.get(waiter.user_id)
+    account_status = state.accounts.statuses.get(waiter.user_id)
     # A request that staff has declined is not made again.
     declined = seat_id in waiter.declined_seats or len(waiter.declined_seats) >= MAX_DECLINED_SEATS
     return (
         waiter.status == "waiting"
-        and not (declined and answer_due_ms(state, waiter.user_id, waiter.user_id, want))
+        and not (declined and approval_due_ms(state, waiter.user_id, waiter.user_id, want))
         and placement.would_take(state, waiter, seat_id)
-        and not (standing and standing.blocked_at_ms)
+        and not (account_status and account_status.blocked_at_ms)
         and decision.decide(state, context, decision.Request(waiter.user_id, want)) is None
         and placement.is_free(state, want)
     )

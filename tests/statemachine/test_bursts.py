@@ -40,7 +40,7 @@ def a_world(**rules: Any) -> World:
     return world
 
 
-def told(world: World, after_ms: int = BURST_MS) -> list[ColleagueBooked | RequestsWaiting]:
+def events_after(world: World, after_ms: int = BURST_MS) -> list[ColleagueBooked | RequestsWaiting]:
     """What is told when so much time has passed."""
     world.now_ms += after_ms
     world.batch()
@@ -74,12 +74,12 @@ def test_a_burst_of_bookings_is_told_once() -> None:
     again = World(restore(world.state.freeze().chunks()), populated=False)
     again.now_ms = world.now_ms
     for each in (world, again):
-        assert told(each, BURST_MS - 1) == []
-        (event,) = told(each, 1)
+        assert events_after(each, BURST_MS - 1) == []
+        (event,) = events_after(each, 1)
         assert isinstance(event, ColleagueBooked)
         assert (event.user_id, event.booking.id, event.others) == ("bob", "b1", 2)
         assert mailed_to(each) == ["bob@example.org"]
-        assert told(each) == []
+        assert events_after(each) == []
     assert again.state.checksum() == world.state.checksum()
 
 
@@ -87,13 +87,13 @@ def test_another_place_is_told_and_what_is_given_back_is_not() -> None:
     world = a_world()
     assert world.book("b1").ok
     assert world.cancel("b1").ok
-    assert told(world) == []
+    assert events_after(world) == []
     booking = world.booked("b2", "A2", FREE_CELL + HOUR)
-    assert len(told(world)) == 1
+    assert len(events_after(world)) == 1
     assert mailed_to(world) == [], "Bob has given no address: he sees it on the page"
     move = MoveBooking(booking.revision, world.booking("b2", "A3", FREE_CELL + 2 * HOUR))
     assert world.do(move, session="s-ann").ok
-    (event,) = told(world)
+    (event,) = events_after(world)
     assert isinstance(event, ColleagueBooked)
     assert event.booking.seat_id == "A3"
 
@@ -115,14 +115,14 @@ def test_nobody_hears_of_whom_they_do_not_see(command: Command, session: str) ->
     world = a_world()
     assert world.book("b1").ok
     assert world.do(command, session=session).ok
-    assert told(world) == []
+    assert events_after(world) == []
 
 
 def test_consent_counts_until_the_mail_is_sent() -> None:
     world = a_world()
     wants(world, "bob", "colleagues")
     assert world.book("b1").ok
-    (event,) = told(world)
+    (event,) = events_after(world)
     place = (world.state.index, 0)
     assert addressee(world.state, place, event) is not None
     assert world.do(ShowTo(""), session="s-ann").ok
@@ -132,7 +132,7 @@ def test_consent_counts_until_the_mail_is_sent() -> None:
 def test_nothing_is_told_of_a_space_where_names_are_forbidden() -> None:
     world = a_world(anonymous=True)
     assert world.book("b1").ok
-    assert told(world) == []
+    assert events_after(world) == []
 
 
 def test_who_can_be_followed() -> None:
@@ -160,21 +160,21 @@ def test_staff_hears_once_of_what_waits_for_approval() -> None:
     for number, seat in enumerate(("A1", "A2", "A3")):
         assert world.book(f"b{number}", seat).ok
     assert world.do(AnswerRequest("b0", approved=False), session="s-root").ok
-    (event,) = told(world)
+    (event,) = events_after(world)
     assert event == RequestsWaiting("hq", "bob", 2, world.now_ms)
     assert mailed_to(world) == ["bob@example.org"]
-    assert told(world) == []
+    assert events_after(world) == []
     assert world.book("b4", "A4").ok
     assert world.do(SetStaff("bob", ()), session="s-root").ok
-    assert told(world) == [], "he tends no front desk any more"
+    assert events_after(world) == [], "he tends no front desk any more"
 
 
 def test_nothing_waits_any_more() -> None:
     world = a_world(policy=Policy(approval_minutes=60))
     wants(world, "root", "requests")
     assert world.book("b1").ok
-    assert told(world, 60_000) == []
+    assert events_after(world, 60_000) == []
     assert world.do(AnswerRequest("b1", approved=True), session="s-root").ok
-    assert told(world, BURST_MS - 60_000) == []
-    (event,) = told(world, 60_000)
+    assert events_after(world, BURST_MS - 60_000) == []
+    (event,) = events_after(world, 60_000)
     assert isinstance(event, ColleagueBooked), "what was approved is a booking from then on"

@@ -33,7 +33,7 @@ from scripts.tools.model.derived import differences
 from tests.statemachine.test_groups import place
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -56,11 +56,11 @@ def test_favourites_are_kept_in_their_order() -> None:
     assert world.applied.events == [], "it is so already"
     assert let(world).ok
     assert world.state.accounts.choices["ann"] == OwnChoices("ann", seats, ("bob",))
-    sound(world)
+    assert_valid(world)
     assert world.do(SetFavourites(()), session="s-ann").ok
     assert let(world, deputies="").ok
     assert not world.state.accounts.choices
-    sound(world)
+    assert_valid(world)
 
 
 def test_where_one_sits_is_shown_to_whom_one_wants() -> None:
@@ -77,7 +77,7 @@ def test_where_one_sits_is_shown_to_whom_one_wants() -> None:
         ("visibility-changed", "groups"),
         ("visibility-changed", "everybody"),
     ]
-    sound(world)
+    assert_valid(world)
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert not world.state.accounts.choices
     assert needed(ShowTo("groups"), 1) == 2
@@ -102,7 +102,7 @@ def test_browsers_that_notify_somebody() -> None:
     assert world.do(RemoveDevice("d1"), session="s-ann").ok
     assert "d1" not in known()
     assert world.do(AddDevice(Device("", "", "", "", "en", "")), session="s-ann").code == "malformed"
-    sound(world)
+    assert_valid(world)
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert not world.state.accounts.choices
     assert needed(AddDevice(device(1)), 1) == needed(RemoveDevice("d1"), 1) == 2
@@ -144,7 +144,7 @@ def test_a_deputy_books_moves_checks_in_and_gives_back() -> None:
     assert [each.what for each in world.state.audit] == [
         "deputies-changed", "booked-for", "booking-moved", "booking-checked-in", "booking-cancelled",
     ]  # fmt: skip
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_deputy_is_one_for_that_person_and_while_they_want() -> None:
@@ -194,4 +194,4 @@ def test_who_is_blocked_gets_nothing_and_who_is_erased_stands_in_for_nobody() ->
     assert world.do(EraseAccount("hash-bob"), session="s-bob").ok
     assert not world.state.accounts.choices
     assert not world.state.accounts.represents
-    sound(world)
+    assert_valid(world)

@@ -37,7 +37,7 @@ def people(world: World, count: int) -> list[str]:
     return users
 
 
-def ask(world: World, user: str, command: SetNotifications) -> str:
+def request(world: World, user: str, command: SetNotifications) -> str:
     """The code of the outcome."""
     return world.do(command, scope=user, session=f"s-{user}").code
 
@@ -47,49 +47,49 @@ def test_a_stranger_gets_so_many_codes_whoever_asks() -> None:
     world = World()
     spelled = (VICTIM, "Victim@Example.org", "vic.tim@example.org", "victim+news@example.org")
     codes = [
-        ask(world, user, want(spelled[number % 4], f"c{number}"))
+        request(world, user, want(spelled[number % 4], f"c{number}"))
         for number, user in enumerate(people(world, 12))
     ]
     assert codes == ["ok"] * MAX_CODES_PER_ADDRESS + ["too-many-codes"] * (12 - MAX_CODES_PER_ADDRESS)
-    assert ask(world, "u11", want("other@example.org")) == "ok"
+    assert request(world, "u11", want("other@example.org")) == "ok"
     world.now_ms += DAY_MS - 1
-    assert ask(world, "u11", want()) == "too-many-codes"
+    assert request(world, "u11", want()) == "too-many-codes"
     world.now_ms += 1
-    assert ask(world, "u11", want()) == "ok"
+    assert request(world, "u11", want()) == "ok"
 
 
 def test_a_network_asks_for_so_many_codes() -> None:
     world = World()
     with limited({"deskraft.statemachine.limits.MAX_CODES_PER_NETWORK": 3}):
-        codes = [ask(world, user, want(f"{user}@example.org")) for user in people(world, 5)]
+        codes = [request(world, user, want(f"{user}@example.org")) for user in people(world, 5)]
         assert codes == ["ok"] * 3 + ["too-many-from-network"] * 2
-        assert ask(world, "u4", want("u4@example.org", "c2")) == "ok"
-        assert ask(world, "ann", want("", "c1")) == "ok", "who wants no mails needs no code"
+        assert request(world, "u4", want("u4@example.org", "c2")) == "ok"
+        assert request(world, "ann", want("", "c1")) == "ok", "who wants no mails needs no code"
     assert MAX_CODES_PER_NETWORK > MAX_CODES_PER_ADDRESS
 
 
 def test_counts_are_not_flushed_by_others() -> None:
     world = World()
     with limited({"deskraft.statemachine.limits.MAX_CODE_ROWS": 4}):
-        assert ask(world, "ann", want(VICTIM, "c1")) == "ok"
-        assert ask(world, "bob", want("bob@example.org", "c2")) == "ok"
-        assert ask(world, "root", want("root@example.org", "c3")) == "too-many-notifications"
+        assert request(world, "ann", want(VICTIM, "c1")) == "ok"
+        assert request(world, "bob", want("bob@example.org", "c2")) == "ok"
+        assert request(world, "root", want("root@example.org", "c3")) == "too-many-notifications"
     assert mailbox_of(VICTIM) in world.state.notifications.codes_asked
 
 
 def test_who_says_not_me_is_mailed_no_code_and_the_account_loses_the_address() -> None:
     world = World()
-    assert ask(world, "ann", want()) == "ok"
+    assert request(world, "ann", want()) == "ok"
     place, event = (world.state.index, 0), world.applied.events[0][1]
     assert addressee(world.state, place, event) is not None
-    assert ask(world, "bob", want()) == "ok"
-    waiting, told = (world.state.index, 0), world.applied.events[0][1]
+    assert request(world, "bob", want()) == "ok"
+    waiting, events = (world.state.index, 0), world.applied.events[0][1]
     decline = DeclineAddress("ann", mailbox_of(VICTIM))
     assert world.do(decline, scope="not-me", session="").ok
     assert world.state.notifications.settings["ann"].address == ""
-    assert addressee(world.state, waiting, told) is None, "what another had asked for is not mailed either"
+    assert addressee(world.state, waiting, events) is None, "what another had asked for is not mailed either"
     for user in ("ann", "bob"):
-        assert ask(world, user, want("VICTIM+again@example.org")) == "address-declined"
+        assert request(world, user, want("VICTIM+again@example.org")) == "address-declined"
     restored = restore(world.state.freeze().chunks())
     assert restored.checksum() == world.state.checksum()
     assert address_consent.has_declined(restored, VICTIM)
@@ -106,11 +106,11 @@ def test_who_says_not_me_is_mailed_no_code_and_the_account_loses_the_address() -
 def test_a_confirmed_address_stays() -> None:
     """Whoever was forwarded the mail cannot silence its owner."""
     world = World()
-    assert ask(world, "ann", want()) == "ok"
+    assert request(world, "ann", want()) == "ok"
     assert world.do(ConfirmAddress(VICTIM), scope="ann", session="s-ann").ok
     assert world.do(DeclineAddress("ann", mailbox_of(VICTIM)), scope="not-me", session="").ok
     assert world.state.notifications.settings["ann"].address == VICTIM
-    assert ask(world, "ann", want()) == "ok", "it needs no code"
+    assert request(world, "ann", want()) == "ok", "it needs no code"
 
 
 @pytest.mark.parametrize("mailbox", ["", "x" * 65])

@@ -10,7 +10,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, NOW_CELL, World
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints
-from tests.statemachine.test_approval import MINUTE_MS, a_space, answer, at, status
+from tests.statemachine.test_approval import MINUTE_MS, a_space, at, decide_request, status
 from tests.statemachine.test_checkin import check_in, grace, rested
 
 
@@ -83,7 +83,7 @@ def test_a_request_that_began_during_an_outage_still_needs_its_check_in() -> Non
     grace(world, 15)
     world.booked(slots=4)
     at(world, FREE_CELL, 20)
-    assert answer(world).ok
+    assert decide_request(world).ok
     assert not is_checked_in(world.state, world.state.bookings.by_id["b1"])
     at(world, FREE_CELL, 34)
     assert status(world) == "confirmed"

@@ -32,7 +32,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, TODAY, World, new_space
-from tests.statemachine.test_approval import answer, at, events, sound, status
+from tests.statemachine.test_approval import assert_valid, at, decide_request, events, status
 
 TEN = FREE_CELL  # it is 08:00
 MIDNIGHT = TODAY * CELLS_PER_DAY
@@ -87,7 +87,7 @@ def test_the_used_part_of_a_cancelled_booking_counts(minutes: int, left: int) ->
     office.booked(slots=4)
     at(office, TEN, minutes)
     assert office.cancel("b1").ok
-    sound(office)
+    assert_valid(office)
     outcome = office.book("b2", start=TEN + 5 * HOUR, slots=4)
     assert (240 if outcome.ok else outcome.result.left) == left
 
@@ -100,7 +100,7 @@ def test_used_time_counts_after_it_was_archived() -> None:
     at(office, TEN + 8 * CELLS_PER_DAY)
     assert "b1" not in office.state.bookings.by_id
     assert office.book("b2", start=TEN + 8 * CELLS_PER_DAY + HOUR, slots=2).result.left == 60
-    sound(office)
+    assert_valid(office)
 
 
 @pytest.mark.parametrize(
@@ -124,7 +124,7 @@ def test_leaving_early_ignores_the_cutoff_and_frees_the_rest_of_the_quota() -> N
     assert office.do(EndBooking("b1"), session="s-ann").result.end_cell == TEN + 2 * HOUR
     assert status(office, "got") == "confirmed"
     assert office.book("b3", start=TEN + 8 * HOUR).code == "too-much-that-week"
-    sound(office)
+    assert_valid(office)
 
 
 def test_a_booking_kept_outside_the_hours_counts_that_day() -> None:
@@ -150,8 +150,8 @@ def test_an_extension_does_not_escape_the_grace(minutes: int, approval: int, com
     assert office.move(TEN, 8).ok
     at(office, TEN, max(minutes, -10))
     assert not comes or office.do(CheckIn("b1"), session="s-ann").ok
-    sound(office)
-    assert answer(office).ok
+    assert_valid(office)
+    assert decide_request(office).ok
     at(office, TEN + HOUR)
     assert status(office) == ("confirmed" if comes else "released")
 
@@ -179,7 +179,7 @@ def test_a_kept_booking_can_be_shortened(details: dict[str, Any]) -> None:
     assert office.move(TEN + 1, 2, grid=closed).code == "closed"
     assert office.move(TEN + HOUR, 2, grid=closed).ok
     assert not office.move(TEN + HOUR, 3, grid=closed).ok
-    sound(office)
+    assert_valid(office)
 
 
 def test_alternatives_of_a_series_fit_beside_the_rest_of_it() -> None:
@@ -198,7 +198,7 @@ CHANGES = [(TEN, 4, "A1"), (TEN + HOUR, 2, "A1"), (TEN + 5 * HOUR, 2, "A2")]
 def an_approved_booking(**limits: int) -> Office:
     office = Office(approval_minutes=600, **limits)
     office.booked(slots=2)
-    assert answer(office).ok
+    assert decide_request(office).ok
     return office
 
 
@@ -211,16 +211,16 @@ def test_a_declined_change_leaves_the_booking_as_it_was(change: tuple[int, int, 
     at(office, TEN, -10)
     assert office.do(CheckIn("b1"), session="s-ann").ok
     assert office.move(*change).result.status == "requested"
-    sound(office)
+    assert_valid(office)
     if lapses:
         at(office, TEN)
     else:
-        assert answer(office, approved=False).ok
-        assert answer(office, approved=False).ok
+        assert decide_request(office, approved=False).ok
+        assert decide_request(office, approved=False).ok
     assert (status(office), place_of(office.get())) == ("confirmed", place_of(before))
     assert is_checked_in(office.state, office.get())
     assert "got" not in office.state.bookings.by_id
-    sound(office)
+    assert_valid(office)
 
 
 @pytest.mark.parametrize("change", CHANGES[1:])
@@ -232,9 +232,9 @@ def test_the_approved_place_is_freed_with_the_request(change: tuple[int, int, st
     if how == "erase":
         assert office.do(EraseAccount("hash-ann"), session="s-ann").ok
     else:
-        assert (answer(office) if how == "approve" else office.cancel("b1")).ok
+        assert (decide_request(office) if how == "approve" else office.cancel("b1")).ok
     assert status(office, "got") == "confirmed"
-    sound(office)
+    assert_valid(office)
 
 
 def test_the_approved_place_counts_and_is_bound_by_the_cutoff() -> None:
@@ -247,7 +247,7 @@ def test_the_approved_place_counts_and_is_bound_by_the_cutoff() -> None:
     assert office.move(TEN, 2).result.status == "confirmed"
     assert office.move(TEN, 3).result.status == "requested"
     assert office.cancel("b1").code == "too-late-to-cancel"
-    sound(office)
+    assert_valid(office)
 
 
 @pytest.mark.parametrize("lost", ["time", "seat", "other time"])
@@ -267,8 +267,8 @@ def test_returning_to_a_place_that_was_closed_meanwhile_is_announced(lost: str) 
         )
         closing = ReviseSpace("hq", *terms, ((start, start + HOUR),), MAX_CELL, ChangeConsent("", "keep", ""))
         assert office.do(closing, session="s-root").ok
-    sound(office)
-    assert answer(office, approved=False).ok
+    assert_valid(office)
+    assert decide_request(office, approved=False).ok
     assert (BookingAffected in events(office)) == (lost != "other time")
 
 
@@ -306,8 +306,8 @@ def test_declined_waiters_keep_their_position() -> None:
     assert office.cancel("A1", user="root").ok
     office.put_seat("A2", attributes=("quiet",))  # a new revision of the space
     for user in ("ann", "bob"):
-        assert answer(office, f"got-{user}", approved=False, by="root").ok
-    sound(office)
+        assert decide_request(office, f"got-{user}", approved=False, by="root").ok
+    assert_valid(office)
     assert office.cancel("A2", user="root").ok
     ann, bob = (office.state.waitlist.by_id[f"w-{user}"] for user in ("ann", "bob"))
     assert (ann.status, bob.status) == ("promoted", "waiting")
@@ -320,7 +320,7 @@ def test_staff_need_not_decline_a_waiter_at_every_seat() -> None:
     office.wait("w", office.booking("got", ""))
     for _ in range(MAX_DECLINED_SEATS):
         (booking_id,) = office.state.requests.open
-        assert answer(office, booking_id, approved=False).ok
+        assert decide_request(office, booking_id, approved=False).ok
     assert not office.state.requests.open
     office.limit()
     assert office.state.waitlist.by_id["w"].status == "promoted"

@@ -57,7 +57,7 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.store.timers import CHANGE_DUE
 from deskraft.statemachine.versions import VERSION
-from scripts.tools.model import judges
+from scripts.tools.model import properties
 from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
 from scripts.tools.model.logs import encoded, logs
 from scripts.tools.model.passes import violations
@@ -79,7 +79,7 @@ def seeds(count):
     ]
 
 
-class Story(Office):
+class HistoryBuilder(Office):
     """A seed's bookings, changes and commands. It draws the same numbers whether its work is deferred or not."""
 
     def __init__(self, seed, *, defers):
@@ -211,32 +211,40 @@ class Story(Office):
 
 @pytest.mark.parametrize("seed", seeds(20))
 def test_a_deferred_change_ends_as_an_immediate_one_whatever_happens_meanwhile(seed):
-    expected = Story(seed, defers=False).run()
+    expected = HistoryBuilder(seed, defers=False).run()
     with limited(TINY_BUDGET):
-        story = Story(seed, defers=True)
-        assert story.run() == expected
-    assert story.seen["pending"]
+        public_event = HistoryBuilder(seed, defers=True)
+        assert public_event.run() == expected
+    assert public_event.seen["pending"]
 
 
 def before_the_deadlines():
     """One second before the request for today lapses. No-shows are released 15 minutes later."""
-    story = Story(0, defers=True)
-    story.now_ms += 3 * HOUR_MS - 1_000
-    return story
+    public_event = HistoryBuilder(0, defers=True)
+    public_event.now_ms += 3 * HOUR_MS - 1_000
+    return public_event
 
 
 @pytest.mark.parametrize("wait_ms", [1_000, 901_000], ids=["lapse", "release"])
 def test_no_timer_gets_to_a_booking_before_the_change_that_cancels_it(wait_ms):
-    story = before_the_deadlines()
-    consent = replace(KEEP, then="cancel", review=Review(0, "", story.now_ms))
+    public_event = before_the_deadlines()
+    consent = replace(KEEP, then="cancel", review=Review(0, "", public_event.now_ms))
     closure = ReviseSpace(
-        "hq", story.revision, "HQ", "Europe/Moscow", 60, RULES_OF_HQ, ((0, MAX_CELL),), MAX_CELL, consent
+        "hq",
+        public_event.revision,
+        "HQ",
+        "Europe/Moscow",
+        60,
+        RULES_OF_HQ,
+        ((0, MAX_CELL),),
+        MAX_CELL,
+        consent,
     )
     with limited(TINY_BUDGET):
-        story.ok(closure, "root")
-        story.now_ms += wait_ms
-        drain(story)
-    assert {booking.status for booking in story.state.bookings.by_id.values()} == {"cancelled"}
+        public_event.ok(closure, "root")
+        public_event.now_ms += wait_ms
+        drain(public_event)
+    assert {booking.status for booking in public_event.state.bookings.by_id.values()} == {"cancelled"}
 
 
 @pytest.mark.parametrize(
@@ -244,10 +252,10 @@ def test_no_timer_gets_to_a_booking_before_the_change_that_cancels_it(wait_ms):
     [(AnswerRequest("A2-0", True), 1_000), (AnswerSeries("A2", True, ""), 1_000), (CheckIn("A0-0"), 901_000)],
 )
 def test_no_command_gets_to_a_booking_before_its_overdue_deadline(command, wait_ms, monkeypatch):
-    story = before_the_deadlines()
-    story.now_ms += wait_ms
+    public_event = before_the_deadlines()
+    public_event.now_ms += wait_ms
     monkeypatch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)
-    assert story.do(command, session="s-root").code == "busy"
+    assert public_event.do(command, session="s-root").code == "busy"
 
 
 def closed_office(version=VERSION):
@@ -390,7 +398,7 @@ def test_the_model_agrees_while_commands_get_busy():
     @settings(max_examples=30, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
     @given(logs())
     def agrees(batches):
-        assert judges.departures(batches, newest) == []
+        assert properties.departures(batches, newest) == []
         state = newest()
         for index, batch in enumerate(batches, 1):
             codes.update(outcome.code for *_, outcome in state.apply(index, encoded(batch)).results)

@@ -7,7 +7,7 @@ import pytest
 from deskraft.statemachine.accounts.users.model import EndAllSessions
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
-from tests.statemachine.test_access_tokens import make, sound
+from tests.statemachine.test_access_tokens import assert_valid, make
 
 
 @pytest.mark.parametrize("tokens", [False, True])
@@ -19,4 +19,4 @@ def test_only_the_administrators_session_is_left(tokens: bool) -> None:
     assert world.do(command, session="s-root").ok
     assert world.state.accounts.sessions_by_user == {"root": ["s-root"]}
     assert bool(world.state.accounts.tokens) != tokens
-    sound(world)
+    assert_valid(world)

@@ -32,14 +32,14 @@ def event(at_ms: int = 0) -> ClusterBorn:
 
 
 def places(feed: EventLog, after: EventPosition = BEGINNING, limit: int = 1_000) -> list[EventPosition]:
-    return [told[:2] for told in feed.after(after, limit)]
+    return [result[:2] for result in feed.after(after, limit)]
 
 
 def test_every_event_of_the_log_in_its_order() -> None:
     world = World()
     feed = world.state.feed
-    assert [type(told[2]) for told in feed.after(BEGINNING, 2)] == [
-        type(told[2]) for told in feed.after((0, 7), 2)
+    assert [type(result[2]) for result in feed.after(BEGINNING, 2)] == [
+        type(result[2]) for result in feed.after((0, 7), 2)
     ]
     before = feed.last
     assert before is not None
@@ -49,7 +49,7 @@ def test_every_event_of_the_log_in_its_order() -> None:
         world.envelope(CancelBooking("b1"), session="s-ann"),
         world.envelope(world.booking("b2", "A2"), session="s-ann"),
     )
-    assert [(told[:2], type(told[2])) for told in feed.after(before, 10)] == [
+    assert [(result[:2], type(result[2])) for result in feed.after(before, 10)] == [
         ((index, 0), SeatBooked),
         ((index + 1, 0), BookingCancelled),
         ((index + 1, 1), SeatBooked),
@@ -68,8 +68,8 @@ def test_every_event_of_the_log_in_its_order() -> None:
 def test_no_name_stays_in_it() -> None:
     world = World()
     world.do(RegisterUser("eve", "Eve Example", "eve example", "a-secret-hash"))
-    *_, (_, _, told) = world.state.feed.after(BEGINNING, 1_000)
-    assert told == UserRegistered("eve", "", "user", world.now_ms)
+    *_, (_, _, events) = world.state.feed.after(BEGINNING, 1_000)
+    assert events == UserRegistered("eve", "", "user", world.now_ms)
     assert isinstance(world.applied.events[0][1], UserRegistered)
     assert world.applied.events[0][1].login == "Eve Example", "what happened is as it was"
 
@@ -105,23 +105,23 @@ def test_a_restored_feed_shares_the_records_of_the_tables() -> None:
     world = World()
     world.booked("b1")
     restored = restore(world.state.freeze().chunks())
-    *_, (_, _, told) = restored.feed.after(BEGINNING, 1_000)
-    assert isinstance(told, SeatBooked)
-    assert told.booking is restored.bookings.by_id["b1"]
+    *_, (_, _, events) = restored.feed.after(BEGINNING, 1_000)
+    assert isinstance(events, SeatBooked)
+    assert events.booking is restored.bookings.by_id["b1"]
 
 
 @settings(max_examples=60, deadline=None)
 @given(logs(max_batches=6), st.integers(1, 12))
 def test_whichever_way_a_member_comes_its_feed_is_the_same(batches: list[Batch], cut: int) -> None:
     one, other = World(populated=False).state, World(populated=False).state
-    told: list[Any] = []
+    result: list[Any] = []
     for index, batch in enumerate(batches, 1):
         applied = one.apply(index, encoded(batch))
-        told += [(index, position) for position, _ in applied.events]
+        result += [(index, position) for position, _ in applied.events]
         other.apply(index, encoded(batch))
         if index % cut == 0:
             other = restore(other.freeze().chunks())
-    assert places(one.feed) == told
+    assert places(one.feed) == result
     assert one.feed.after(BEGINNING, 10_000) == other.feed.after(BEGINNING, 10_000)
     assert one.checksum() == other.checksum()
 
@@ -140,9 +140,9 @@ def test_whichever_way_a_member_comes_its_feed_is_the_same(batches: list[Batch],
 )
 def test_a_feed_that_cannot_be_is_refused(rows: list[Any]) -> None:
     world = World()
-    *pieces, _, tail = bodies(b"".join(world.state.freeze().chunks()))
+    *chunks, _, tail = bodies(b"".join(world.state.freeze().chunks()))
     with pytest.raises(SnapshotError, match="event feed out of order"):
-        restore(framed([*pieces, rows_of("feed", rows), tail]))
+        restore(framed([*chunks, rows_of("feed", rows), tail]))
 
 
 @pytest.mark.parametrize("page_items", [1, 2, 3, 16])

@@ -70,7 +70,7 @@ def retire(world: World, *, retired: bool = True) -> None:
     assert world.do(change, session="s-root").ok
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -84,7 +84,7 @@ def acts(world: World) -> list[tuple[str, str, str, str]]:
 
 def test_an_administrator_makes_staff_and_takes_it_back() -> None:
     world = a_desk("loft", "hq", "hq")
-    assert world.state.accounts.standings["bob"].staff_of == ("hq", "loft")
+    assert world.state.accounts.statuses["bob"].staff_of == ("hq", "loft")
     assert [event for _, event in world.applied.events] == [
         StaffChanged("bob", ("hq", "loft"), "root", NOW_MS)
     ]
@@ -93,9 +93,9 @@ def test_an_administrator_makes_staff_and_takes_it_back() -> None:
     assert staff(world, "bob", "none").code == "unknown-space"
     assert staff(world, "nobody", "hq").code == "user-not-found"
     assert staff(world, "ann", "hq", by="bob").code == "forbidden", "staff makes no staff"
-    sound(world)
+    assert_valid(world)
     assert staff(world, "bob").ok
-    assert "bob" not in world.state.accounts.standings
+    assert "bob" not in world.state.accounts.statuses
     assert acts(world) == [
         ("root", "staff-changed", "bob", "hq loft"),
         ("root", "staff-changed", "bob", ""),
@@ -106,8 +106,8 @@ def test_it_ends_with_the_space_a_block_and_the_account() -> None:
     world = a_desk("hq", "loft")
     assert staff(world, "ann", "hq").ok
     retire(world)
-    assert world.state.accounts.standings["bob"].staff_of == ("loft",)
-    assert "ann" not in world.state.accounts.standings
+    assert world.state.accounts.statuses["bob"].staff_of == ("loft",)
+    assert "ann" not in world.state.accounts.statuses
     assert acts(world)[-3:] == [
         ("root", "space-retired", "hq", ""),
         ("root", "staff-changed", "bob", "loft"),
@@ -115,15 +115,15 @@ def test_it_ends_with_the_space_a_block_and_the_account() -> None:
     ]
     assert staff(world, "ann", "hq").code == "unknown-space"
     retire(world, retired=False)
-    assert world.state.accounts.standings["bob"].staff_of == ("loft",), "who comes back is nobody's staff"
+    assert world.state.accounts.statuses["bob"].staff_of == ("loft",), "who comes back is nobody's staff"
     assert world.do(SetBlocked("bob", blocked=True), session="s-root").ok
     assert staff(world, "bob", "loft").code == "person-blocked"
     assert world.do(SetBlocked("bob", blocked=False), session="s-root").ok
-    assert "bob" not in world.state.accounts.standings
+    assert "bob" not in world.state.accounts.statuses
     assert staff(world, "ann", "loft").ok
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
-    assert not world.state.accounts.standings
-    sound(world)
+    assert not world.state.accounts.statuses
+    assert_valid(world)
 
 
 def test_staff_is_offered_what_is_free_instead_of_an_hour_that_has_begun() -> None:
@@ -165,7 +165,7 @@ def test_who_is_at_the_seat_gets_the_hour_that_has_begun() -> None:
         "nobody is there before the time"
     )
     assert not [act for act in acts(world) if act[0] == "ann"], "one's own bookings are not in the audit"
-    sound(world)
+    assert_valid(world)
 
 
 def test_being_there_does_not_let_one_book_for_others() -> None:
@@ -195,7 +195,7 @@ def test_a_booking_is_that_persons() -> None:
     assert world.cancel("b1", user="ann").ok, "they may give it back"
     steps = world.state.history_of(world.state.bookings.by_id["b1"])
     assert [(each.kind, each.by_user_id) for each in steps] == [("confirmed", "bob"), ("cancelled", "ann")]
-    sound(world)
+    assert_valid(world)
 
 
 def test_everybody_may_write_a_note_on_their_own() -> None:
@@ -236,7 +236,7 @@ def test_staff_of_one_space_is_nobody_in_another(guest: str) -> None:
 
 
 def test_who_tends_the_desk_no_longer_can_do_nothing_more() -> None:
-    """Judged at the place in the log: in one entry, before and after."""
+    """Checked at the place in the log: in one entry, before and after."""
     world = a_desk()
     taken = world.envelope(SetStaff("bob", ()), session="s-root")
     first, second = (
@@ -317,7 +317,7 @@ def test_a_note_can_be_changed_by_who_sees_it() -> None:
     assert world.do(WriteNote("b1", ""), session="s-root").ok
     assert world.cancel("b1", user="root").ok
     assert world.do(WriteNote("b1", "late"), session="s-bob").code == "booking-cancelled"
-    sound(world)
+    assert_valid(world)
 
 
 def test_who_gets_it_waits_no_longer() -> None:
@@ -352,7 +352,7 @@ def test_who_comes_in_gets_a_seat_at_once() -> None:
     booking = world.state.bookings.by_id["b1"]
     assert (booking.status, is_checked_in(world.state, booking)) == ("confirmed", True)
     assert book_for(world, booking_id="b2", start=FREE_CELL - HOUR, guest="Vera").code == "past", "over"
-    sound(world)
+    assert_valid(world)
 
 
 def test_staff_gives_another_seat_for_what_has_begun() -> None:
@@ -372,7 +372,7 @@ def test_staff_gives_another_seat_for_what_has_begun() -> None:
     world.now_ms = (FREE_CELL + 2 * HOUR) * 300_000
     back = MoveBooking(booking.revision, world.booking("b1", "A1", slots=2))
     assert world.do(back, session="s-bob").code == "booking-completed"
-    sound(world)
+    assert_valid(world)
 
 
 # --- checking in --------------------------------------------------------------------------------------------------
@@ -395,7 +395,7 @@ def test_staff_sees_who_has_come(grace: int) -> None:
     world.now_ms += 30 * 60_000
     world.batch()
     assert world.state.bookings.by_id["b1"].status == "confirmed"
-    sound(world)
+    assert_valid(world)
 
 
 def test_another_time_has_to_be_checked_in_anew() -> None:
@@ -424,7 +424,7 @@ def test_the_day_remembers_who_did_not_come() -> None:
     assert world.cancel("b2", user="bob").code == "booking-cancelled"
     assert list(world.state.bookings.ended_early) == [f"{FREE_CELL // 288}:hq"]
     assert list(*world.state.bookings.ended_early.values()) == ["b1", "b2"]
-    sound(world)
+    assert_valid(world)
 
 
 # --- guests -------------------------------------------------------------------------------------------------------
@@ -440,13 +440,13 @@ def test_a_guest_is_no_user() -> None:
     assert world.do(MoveBooking(booking.revision, moved), session="s-bob").ok
     assert world.state.bookings.details["b1"].guest == "Vera"
     assert acts(world)[-2:] == [("bob", "booked-for", GUEST, "b1"), ("bob", "booking-moved", GUEST, "b1")]
-    sound(world)
+    assert_valid(world)
     assert world.do(CancelBooking("b1", "Vera is ill"), session="s-bob").ok
     assert acts(world)[-1] == ("bob", "booking-cancelled", GUEST, "b1")
-    told = repr([event for _, _, event in world.state.feed.after(BEGINNING, 100)])
-    assert "Vera" not in told, "neither the name nor a reason travels with events"
+    events = repr([event for _, _, event in world.state.feed.after(BEGINNING, 100)])
+    assert "Vera" not in events, "neither the name nor a reason travels with events"
     assert "Vera" not in repr(list(world.state.idempotency.outcomes.values()))
-    sound(world)
+    assert_valid(world)
 
 
 @pytest.mark.parametrize("cancelled", [False, True])
@@ -475,7 +475,7 @@ def test_a_guest_is_forgotten_after_a_month(cancelled: bool) -> None:
     assert "b1" not in world.state.bookings.steps_by_booking
     assert world.state.accounts.erased_at_ms == [due_ms]
     assert b"Vera" not in b"".join(world.state.freeze().chunks())
-    sound(world)
+    assert_valid(world)
     assert world.state.due_ms is None
 
 
@@ -518,4 +518,4 @@ def test_who_may_do_what_for_whom(acts: list[tuple[str, str, object, str]]) -> N
             before = world.state.bookings.by_id.get(f"b{whom}")
             may = before is not None and (before.user_id == who or before.space_id in tends.get(who, ()))
             assert world.cancel(f"b{whom}", user=who).ok == may
-    sound(world)
+    assert_valid(world)

@@ -91,7 +91,7 @@ def test_equal_states_have_equal_bytes(small: None, batches: list[Batch]) -> Non
         assert written(straight) == written(broken)
 
 
-def _untold(change: Callable[..., None]) -> Callable[..., None]:
+def _without_events(change: Callable[..., None]) -> Callable[..., None]:
     """The same change, of which no view is told."""
 
     def changed(store: AccountStore | BookingStore, *arguments: object) -> None:
@@ -111,11 +111,11 @@ def _keep_the_last(accounts: AccountStore, user_id: str, keep: Any = AccountStor
 @pytest.mark.parametrize(
     ("store", "method", "planted"),
     [
-        (BookingStore, "end", _untold(BookingStore.end)),
-        (AccountStore, "put_user", _untold(AccountStore.put_user)),
+        (BookingStore, "end", _without_events(BookingStore.end)),
+        (AccountStore, "put_user", _without_events(AccountStore.put_user)),
         (AccountStore, "_keep_sessions", lambda *_: None),
         (AccountStore, "_keep_sessions", _keep_the_last),
-        (AccountStore, "drop_session", _untold(AccountStore.drop_session)),
+        (AccountStore, "drop_session", _without_events(AccountStore.drop_session)),
     ],
     ids=["no-bookings", "no-users", "no-sessions", "the-last-sessions", "no-sessions-at-their-end"],
 )

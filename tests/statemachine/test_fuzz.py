@@ -55,11 +55,11 @@ def test_an_index_that_is_not_kept_up_is_found(fuzzer: Fuzzer, monkeypatch: pyte
 class Shadowed(State):
     """Compares itself with a member that restarts now and then from a snapshot which was written while entries went on."""
 
-    __slots__ = ("_dice", "_frozen", "_since", "seen")  # no tables
+    __slots__ = ("_frozen", "_rng", "_since", "seen")  # no tables
 
     def __init__(self, seed: int) -> None:
         super().__init__()
-        self._dice = random.Random(seed)
+        self._rng = random.Random(seed)
         self._since: list[tuple[int, bytes]] = []
         self.seen: set[str] = set()
 
@@ -69,7 +69,7 @@ class Shadowed(State):
         self._since.append((index, payload))
         applied = super().apply(index, payload)
         self.seen.update(self.bookings.by_id)
-        if self.archive.mark.rows and self._dice.random() < 0.1:
+        if self.archive.mark.rows and self._rng.random() < 0.1:
             self.compare()
         return applied
 

@@ -74,7 +74,7 @@ def wait(world: World, seat: str = "A1", user: str = "ann", start: int = FREE_CE
     return world.do(JoinWaitlist(f"w-{user}", want), session=f"s-{user}")
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -100,11 +100,11 @@ def test_administrators_make_groups_and_say_who_is_in_them() -> None:
     ]
     assert change(world, "ann").ok
     assert world.applied.events == [], "it is so already"
-    sound(world)
+    assert_valid(world)
     assert put(world, "friends").ok
     assert change(world, "bob", "", "friends").ok
     assert change(world, "", "ann").ok
-    assert "ann" not in world.state.accounts.standings
+    assert "ann" not in world.state.accounts.statuses
     assert world.state.accounts.groups_of("bob") == ("founders", "friends")
     assert [(each.what, each.subject, each.detail) for each in world.state.audit] == [
         ("group-made", "founders", "Founders"),
@@ -114,7 +114,7 @@ def test_administrators_make_groups_and_say_who_is_in_them() -> None:
         ("groups-changed", "bob", "founders friends"),
         ("groups-changed", "ann", ""),
     ]
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_group_ends_with_its_members_and_not_while_a_space_needs_it() -> None:
@@ -129,7 +129,7 @@ def test_a_group_ends_with_its_members_and_not_while_a_space_needs_it() -> None:
     assert world.state.accounts.members == {"friends": {"bob": None}}
     assert world.do(RemoveGroup("founders"), session="s-root").code == "unknown-group"
     assert world.set_rules(SpaceRules("hq", zones=(ATTIC,))).code == "unknown-group"
-    sound(world)
+    assert_valid(world)
 
 
 def test_who_is_blocked_stays_a_member_and_who_is_erased_does_not() -> None:
@@ -139,7 +139,7 @@ def test_who_is_blocked_stays_a_member_and_who_is_erased_does_not() -> None:
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert world.state.accounts.members == {"founders": {"bob": None}}
     assert change(world, "ann").code == "user-not-found"
-    sound(world)
+    assert_valid(world)
 
 
 def test_there_is_an_end_to_groups() -> None:
@@ -235,7 +235,7 @@ def test_who_waits_gets_the_seat_when_it_is_released() -> None:
     assert wait(world, "").ok
     assert wait(world, "A1", "bob").ok
     assert not world.state.bookings.by_user.get("ann")
-    sound(world)
+    assert_valid(world)
     start_ms = FREE_CELL * CELL_MS
     world.now_ms = start_ms - 90 * 60_000
     assert world.book("b3", "A3", user="bob").code == "seat-taken"
@@ -269,7 +269,7 @@ def test_who_waits_is_served_as_soon_as_they_may_be(let_in: object) -> None:
     assert callable(let_in)
     assert let_in(world).ok
     assert world.state.bookings.by_id["for-ann"].seat_id == "A1"
-    sound(world)
+    assert_valid(world)
 
 
 @pytest.mark.parametrize(
@@ -322,4 +322,4 @@ def test_no_way_of_booking_leads_into_a_zone_too_early(
                 continue  # cancelled, or no more than was accepted before
             released_ms = booking.start_cell * CELL_MS - release_minutes * 60_000
             assert release_minutes and released_ms <= world.state.now_ms, (act, booking)
-        sound(world)
+        assert_valid(world)

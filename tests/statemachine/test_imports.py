@@ -58,7 +58,7 @@ def item(
     )
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
     assert restore(world.state.freeze().chunks()).checksum() == world.state.checksum()
@@ -84,7 +84,7 @@ def test_people_get_an_account_without_a_password() -> None:
     assert world.do(OpenSession("s", "p1", "", "", MONTH_MS), scope="login:eve").code == "credentials-changed"
     last = list(world.state.audit)[-1]
     assert (last.actor, last.what, last.detail) == ("root", "people-imported", "1 added, 0 changed")
-    sound(world)
+    assert_valid(world)
 
 
 def test_nobody_is_registered_when_one_cannot_be() -> None:
@@ -94,7 +94,7 @@ def test_nobody_is_registered_when_one_cannot_be() -> None:
     refused = do(world, ImportPeople(people))
     assert (refused.code, result(refused).refused) == ("import-refused", ((1, "unknown-group"),))
     assert (len(world.state.accounts.users), world.applied.events) == (before, [])
-    sound(world)
+    assert_valid(world)
 
 
 def test_seats_are_added_and_described_at_once() -> None:
@@ -115,7 +115,7 @@ def test_seats_are_added_and_described_at_once() -> None:
     again = ImportSeats((SeatsOfSpace("hq", space.revision, seats),))
     assert result(do(world, again)) == Imported(0, 0, 3)
     assert world.state.spaces.by_id["hq"].revision == space.revision
-    sound(world)
+    assert_valid(world)
 
 
 def test_an_import_of_seats_takes_nothing_away() -> None:
@@ -135,7 +135,7 @@ def test_what_would_damage_the_tables_is_malformed() -> None:
     assert do(world, ImportSeats((seats,))).code == "malformed"
     assert do(world, PutGroup("g", "G", new=True)).ok
     assert do(world, ImportPeople((NewPerson("p1", "Eve", "eve", ("g", "g")),))).code == "malformed"
-    sound(world)
+    assert_valid(world)
 
 
 def test_bookings_of_people_and_guests() -> None:
@@ -146,8 +146,8 @@ def test_bookings_of_people_and_guests() -> None:
         item(world, "root", 3, "A3"),
     )
     assert result(do(world, ImportBookings(items))) == Imported(3, 0, 0)
-    told = [event for _, event in world.applied.events if isinstance(event, SeatBooked)]
-    assert [(event.booking.user_id, event.by_user_id) for event in told] == [
+    events = [event for _, event in world.applied.events if isinstance(event, SeatBooked)]
+    assert [(event.booking.user_id, event.by_user_id) for event in events] == [
         ("ann", "root"),
         (GUEST, "root"),
         ("root", ""),
@@ -159,7 +159,7 @@ def test_bookings_of_people_and_guests() -> None:
     )
     assert result(do(world, ImportBookings(again))) == Imported(0, 0, 2)
     assert [each.what for each in world.state.audit][-1:] == ["bookings-imported"]
-    sound(world)
+    assert_valid(world)
 
 
 def test_no_booking_is_made_when_one_cannot_be() -> None:
@@ -181,7 +181,7 @@ def test_no_booking_is_made_when_one_cannot_be() -> None:
     )  # fmt: skip
     assert set(world.state.bookings.by_id) == {"b1"}
     assert world.book("b2", "A2").ok
-    sound(world)
+    assert_valid(world)
 
 
 def test_only_administrators_import_and_only_so_much() -> None:
@@ -224,4 +224,4 @@ def test_whatever_is_imported_nobody_shares_a_seat(rows: list[tuple[str, str, in
     places = {(seat, hour) for _, seat, hour in rows}
     assert outcome.ok == (len(places) == len(rows))
     assert len(world.state.bookings.by_id) == (len(rows) if outcome.ok else 0)
-    sound(world)
+    assert_valid(world)

@@ -82,7 +82,7 @@ def test_a_deleted_space_takes_its_settings_along():
     assert world.delete("attic") == "ok"
     world.restart()
     state = world.state
-    assert state.accounts.standings["ann"].staff_of == ("hq",)
+    assert state.accounts.statuses["ann"].staff_of == ("hq",)
     assert not (state.accounts.own_limits or state.notifications.texts or state.spaces.seat_details)
     assert world.admin(CreateSpace(replace(ATTIC, name="Again"))).ok
 

@@ -1,4 +1,4 @@
-"""What has changed since a booking was made, and what of it binds a move: what stays was accepted, what is added is judged."""
+"""What has changed since a booking was made, and what of it binds a move: what stays was accepted, what is added is checked."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ WANT = SetNotifications("ann@example.org", "ru", ALL, 30)
 START_MS = FREE_CELL * CELL_MS
 
 
-def told(world: World) -> list[str]:
+def recipients(world: World) -> list[str]:
     """To whom the events of the last entry would be mailed, and what for."""
     found = []
     for position, event in world.applied.events:
@@ -52,21 +52,21 @@ def test_nothing_is_mailed_before_the_address_is_confirmed() -> None:
     """But the code itself, which only the newest settings ask for."""
     world = World()
     first = world.do(WANT, session="s-ann")
-    assert told(world) == ["NotificationsSet ann@example.org"]
+    assert recipients(world) == ["NotificationsSet ann@example.org"]
     place: EventPosition = (first.index, first.position)
     event = world.applied.events[0][1]
     world.book("b1")
-    assert told(world) == []
+    assert recipients(world) == []
     assert world.do(ConfirmAddress("bob@example.org"), session="s-ann").code == "address-changed"
     assert world.do(ConfirmAddress("ann@example.org"), session="s-bob").code == "address-changed"
     assert world.do(ConfirmAddress("ann@example.org"), session="s-ann").ok
-    assert told(world) == []
+    assert recipients(world) == []
     assert addressee(world.state, place, event) is None, "the code is of no use any more"
     assert world.do(ConfirmAddress("ann@example.org"), session="s-ann").ok, "twice is harmless"
     world.book("b2", "A2")
-    assert told(world) == ["SeatBooked ann@example.org"]
+    assert recipients(world) == ["SeatBooked ann@example.org"]
     world.book("b3", "A3", user="bob")
-    assert told(world) == []
+    assert recipients(world) == []
 
 
 def test_another_address_has_to_be_confirmed_again_and_other_wishes_do_not() -> None:
@@ -77,7 +77,7 @@ def test_another_address_has_to_be_confirmed_again_and_other_wishes_do_not() -> 
     world.do(SetNotifications("new@example.org", "en", ALL, 0), session="s-ann")
     assert not world.state.notifications.settings["ann"].confirmed
     world.book("b1")
-    assert told(world) == []
+    assert recipients(world) == []
 
 
 def test_codes_are_mailed_a_few_times_a_day_only() -> None:
@@ -96,12 +96,12 @@ def test_every_kind_goes_to_who_wants_it() -> None:
     world.book("b1")
     want = world.booking("b1", "A2")
     world.do(MoveBooking(world.state.bookings.by_id["b1"].revision, want), session="s-ann")
-    assert told(world) == ["BookingMoved ann@example.org"]
+    assert recipients(world) == ["BookingMoved ann@example.org"]
     world.do(CancelBooking("b1"), session="s-root")
-    assert told(world) == ["BookingCancelled ann@example.org"]
+    assert recipients(world) == ["BookingCancelled ann@example.org"]
     world.do(SetNotifications("ann@example.org", "ru", ("cancelled",), 0), session="s-ann")
     world.book("b2")
-    assert told(world) == []
+    assert recipients(world) == []
 
 
 def test_who_waited_is_told_once() -> None:
@@ -115,7 +115,7 @@ def test_who_waited_is_told_once() -> None:
         world.book("b1", user="bob")
         assert world.do(JoinWaitlist("w1", world.booking("b2")), session="s-ann").ok
         world.cancel("b1", user="bob")
-        assert told(world) == [f"{expected} ann@example.org"]
+        assert recipients(world) == [f"{expected} ann@example.org"]
 
 
 def test_what_happened_before_is_not_mailed() -> None:
@@ -144,7 +144,7 @@ def test_reminders_come_once_at_their_time_for_those_who_asked() -> None:
     again = World(restore(world.state.freeze().chunks()), populated=False)
     for each in (world, again):
         assert remind_at(each, due_ms) == ["b1"]
-        assert told(each) == ["BookingReminded ann@example.org"]
+        assert recipients(each) == ["BookingReminded ann@example.org"]
         assert remind_at(each, due_ms + 1) == []
         assert each.state.notifications.reminders == {}
     assert again.state.checksum() == world.state.checksum()
@@ -221,9 +221,9 @@ def wants_reports() -> World:
 def test_staff_is_told_once_that_a_month_is_over() -> None:
     world = wants_reports()
     assert world.do(AnnounceReports(JANUARY)).ok
-    assert told(world) == [], "it is not over"
+    assert recipients(world) == [], "it is not over"
     assert world.do(AnnounceReports(JANUARY + 1)).ok
-    assert told(world) == ["ReportDue ann@example.org"]
+    assert recipients(world) == ["ReportDue ann@example.org"]
     assert world.applied.events[0][1] == ReportDue("ann", JANUARY, world.now_ms)
     restored = restore(world.state.freeze().chunks())
     assert restored.checksum() == world.state.checksum()

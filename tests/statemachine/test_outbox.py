@@ -168,8 +168,8 @@ def test_what_falls_out_of_the_feed_is_counted_and_the_cursor_goes_on(
         monkeypatch.setattr(module, "FEED_EVENTS_KEPT", 10)
     world = World()
     assert world.do(OpenSink("broker", "broker", True), scope="outbox:").ok
-    told = len(world.state.feed.after((0, 0), 99))
-    assert told == 10 or sink_of(world, "broker").missed == 0
+    events = len(world.state.feed.after((0, 0), 99))
+    assert events == 10 or sink_of(world, "broker").missed == 0
     assert world.do(HOOK, session="s-root").ok
     missed_by_hand = 0
     for _ in range(12):

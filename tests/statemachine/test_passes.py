@@ -13,7 +13,7 @@ from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, World
 from scripts.tools.model.passes import violations
-from tests.statemachine.test_groups import change, sound, zoned
+from tests.statemachine.test_groups import assert_valid, change, zoned
 
 TEAM = AccountKey("", "founders", "day")
 
@@ -40,7 +40,7 @@ def test_of_two_bookings_in_one_entry_the_first_gets_the_last_pass() -> None:
     assert world.do(AdjustPasses((Adjustment("set", TEAM, Lot(4)),)), session="s-root").ok
     assert world.state.passes.accounts[TEAM].balance == 5
     assert violations(world.state) == []
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_retention_period_takes_old_places_out_of_the_ledger(monkeypatch) -> None:
@@ -59,7 +59,7 @@ def test_a_retention_period_takes_old_places_out_of_the_ledger(monkeypatch) -> N
             world.batch()
             if world.state.passes.swept:
                 interrupted = True
-                sound(world)
+                assert_valid(world)
         assert day > 31 or list(world.state.passes.ledger.values()) == written
     forgotten = [replace(line, booking_id="", space_id="", day=0) for line in written[2:]]
     assert list(world.state.passes.ledger.values()) == written[:2] + forgotten

@@ -35,7 +35,7 @@ def secret(name: str) -> bytes:
     return hashlib.sha256(name.encode()).digest()
 
 
-def ask(world: World, name: str = "r1", user: str = "ann", network: str = "c1") -> Outcome:
+def request(world: World, name: str = "r1", user: str = "ann", network: str = "c1") -> Outcome:
     return world.do(AskReset(name, secret(name), user, network), scope="reset:x")
 
 
@@ -43,7 +43,7 @@ def finish(world: World, name: str = "r1") -> Outcome:
     return world.do(FinishReset(secret(name), "hash-new"), scope="reset:y")
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -62,8 +62,8 @@ def a_world(*, trusted: bool = True) -> World:
 def test_a_link_is_good_once_and_ends_all_that_was_open() -> None:
     world = a_world()
     assert world.do(MakeToken("t1", "x", secret("t1"), ("bookings:read",), DAY_MS), session="s-ann").ok
-    assert ask(world).ok
-    sound(world)
+    assert request(world).ok
+    assert_valid(world)
     assert finish(world, "another").code == "reset-ended"
     assert finish(world).ok
     assert PasswordChanged("ann", world.now_ms) in [event for _, event in world.applied.events]
@@ -71,23 +71,23 @@ def test_a_link_is_good_once_and_ends_all_that_was_open() -> None:
     assert world.state.user_sessions("ann") == []
     assert not world.state.accounts.tokens
     assert finish(world).code == "reset-ended"
-    sound(world)
+    assert_valid(world)
     assert needed(AskReset("r", b"", "", ""), 1) == needed(FinishReset(b"", "h"), 1) == 2
 
 
 def test_a_link_ends_with_time_with_the_next_one_and_with_another_password() -> None:
     world = a_world()
-    assert ask(world).ok and ask(world, "r2").ok
+    assert request(world).ok and request(world, "r2").ok
     assert finish(world).code == "reset-ended"
     world.now_ms += RESET_MS
     assert finish(world, "r2").code == "reset-ended"
     endings: tuple[Command, ...] = (ChangePassword("hash-ann", "hash-2"), EndSessions(""))
     for number, ending in enumerate(endings):
-        assert ask(world, f"e{number}").ok
+        assert request(world, f"e{number}").ok
         assert world.state.accounts.resets
         assert world.do(ending, session="s-ann").ok
         assert not world.state.accounts.resets
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_stranger_learns_nothing() -> None:
@@ -97,12 +97,12 @@ def test_a_stranger_learns_nothing() -> None:
     world.now_ms += ADDRESS_TRUSTED_AFTER_MS
     seen = set()
     for number, user in enumerate(["ann"] * (MAX_RESETS_PER_USER + 1) + ["bob", "root", ""]):
-        outcome = ask(world, f"r{number}", user)
+        outcome = request(world, f"r{number}", user)
         seen.add((outcome.code, outcome.position, outcome.result))
         assert [event for _, event in world.applied.events] == [ResetAsked(user, world.now_ms)]
     assert seen == {("ok", 0, None)}
     assert [each.id for each in world.state.accounts.resets.values()] == [f"r{MAX_RESETS_PER_USER - 1}"]
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_stolen_session_does_not_get_the_account() -> None:
@@ -112,19 +112,19 @@ def test_a_stolen_session_does_not_get_the_account() -> None:
     assert AddressReplaced("ann", "ann@example.com", "en", world.now_ms) in [
         e for _, e in world.applied.events
     ]
-    assert ask(world).ok and not world.state.accounts.resets, "it is not confirmed"
+    assert request(world).ok and not world.state.accounts.resets, "it is not confirmed"
     assert world.do(ConfirmAddress("thief@example.com"), session="s-ann").ok
-    assert ask(world, "r2").ok and not world.state.accounts.resets, "not yet"
+    assert request(world, "r2").ok and not world.state.accounts.resets, "not yet"
     world.now_ms += ADDRESS_TRUSTED_AFTER_MS
     assert world.do(SetNotifications("thief@example.com", "ru", (), 0), session="s-ann").ok
-    assert ask(world, "r3").ok and world.state.accounts.resets
-    sound(world)
+    assert request(world, "r3").ok and world.state.accounts.resets
+    assert_valid(world)
 
 
 def test_an_erased_account_leaves_no_link() -> None:
     world = a_world()
-    assert ask(world).ok
+    assert request(world).ok
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
     assert not world.state.accounts.resets
     assert finish(world).code == "reset-ended"
-    sound(world)
+    assert_valid(world)

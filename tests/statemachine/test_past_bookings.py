@@ -9,7 +9,7 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import History, ImportBookings, PastBooking
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL
-from tests.statemachine.test_imports import a_world, do, item, result, sound
+from tests.statemachine.test_imports import a_world, assert_valid, do, item, result
 
 
 def current():
@@ -39,7 +39,7 @@ def test_old_rows_go_to_the_archive_after_the_users_other_bookings_and_count_in_
     assert (list(state.bookings.by_id), state.booking_positions.pinned) == (["i1", "p3"], {"i1": 0})
     assert state.archive.used_cells("root", "hq", 0, NOW_CELL) == HOUR
     assert len(state.feed) == events
-    sound(world)
+    assert_valid(world)
 
 
 def test_a_check_from_before_another_import_is_refused():

@@ -45,8 +45,8 @@ from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences
 
 
-def log_in(user: str, session: str = "", verified: str = "", forget: tuple[str, ...] = ()) -> OpenSession:
-    return OpenSession(session or f"s-{user}", user, verified or f"hash-{user}", "", MONTH_MS, forget)
+def log_in(user: str, session: str = "", verified: str = "", clear_keys: tuple[str, ...] = ()) -> OpenSession:
+    return OpenSession(session or f"s-{user}", user, verified or f"hash-{user}", "", MONTH_MS, clear_keys)
 
 
 def same(world: World) -> None:
@@ -118,7 +118,7 @@ def test_a_blocked_user_is_out_at_once_and_comes_back_when_let_in() -> None:
     assert world.do(SetBlocked("ann", blocked=True), session="s-root").ok, "it is so already"
     same(world)
     assert world.do(SetBlocked("ann", blocked=False), session="s-root").ok
-    assert not world.state.accounts.standings
+    assert not world.state.accounts.statuses
     assert world.do(log_in("ann"), scope="login:ann").ok
     assert audited(world) == [("root", "user-blocked", "ann"), ("root", "user-unblocked", "ann")]
 
@@ -133,7 +133,7 @@ def test_a_one_time_password_can_only_be_changed() -> None:
     assert world.do(NoteAct("x", "y", ""), session="s-ann").code == "password-change-needed"
     assert world.do(ChangePassword("once", "own"), session="s-ann").ok
     assert world.book().ok
-    assert not world.state.accounts.standings["ann"].must_change
+    assert not world.state.accounts.statuses["ann"].must_change
     assert audited(world) == [("root", "password-reset", "ann")]
 
 
@@ -151,7 +151,7 @@ def test_a_one_time_password_is_good_for_a_day() -> None:
 def test_who_logs_out_everywhere_has_no_known_devices() -> None:
     world = World()
     assert world.do(EndSessions(""), session="s-ann").ok
-    assert world.state.accounts.standings["ann"].strange_before_ms == world.now_ms
+    assert world.state.accounts.statuses["ann"].strange_before_ms == world.now_ms
     same(world)
 
 
@@ -271,8 +271,8 @@ def test_an_erased_user_leaves_no_personal_data() -> None:
     written = b"".join(world.state.freeze().chunks())
     for text in (b"Walburga", b"walburga", b"argon2-of-walburga", b"s-u-17", b"series-1"):
         assert text not in written, text
-    told = [event for _, _, event in world.state.feed.after(BEGINNING, 1_000)]
-    mine = [event for event in told if b"u-17" in msgspec.msgpack.encode(event)]
+    events = [event for _, _, event in world.state.feed.after(BEGINNING, 1_000)]
+    mine = [event for event in events if b"u-17" in msgspec.msgpack.encode(event)]
     assert {type(event) for event in mine} == {SessionEnded, AccountErased}, "those of the erasure itself"
     assert {booking.user_id for booking in world.state.bookings.by_id.values()} == {ERASED}
     assert world.state.bookings.by_id["over"].status == "confirmed", "still counted"
@@ -399,15 +399,15 @@ def test_failures_add_up_and_a_log_in_forgets_them() -> None:
         "those that are quiet for longest stand first"
     )
     same(world)
-    assert world.do(log_in("ann", "s-2", forget=("n1", "l1", "d1")), scope="login:ann").ok
+    assert world.do(log_in("ann", "s-2", clear_keys=("n1", "l1", "d1")), scope="login:ann").ok
     assert not world.state.accounts.login_failures
-    assert world.do(log_in("ann", "s-3", forget=("n1",) * 9), scope="login:ann").code == "malformed"
+    assert world.do(log_in("ann", "s-3", clear_keys=("n1",) * 9), scope="login:ann").code == "malformed"
 
 
 def test_failures_are_forgotten_by_log_time() -> None:
     world = World()
     world.do(CountLogIns((("n1", 4),)))
-    world.now_ms += login_throttle.FORGET_MS - 1
+    world.now_ms += login_throttle.PURGE_MS - 1
     world.do(CountLogIns((("n2", 4),)))
     world.now_ms += 1
     world.batch()
@@ -499,7 +499,7 @@ def test_members_never_part_and_an_administrator_is_always_there(data: st.DataOb
             user.role == "admin" and not users.is_blocked(one.state, user.id)
             for user in one.state.accounts.users.values()
         )
-        for blocked in one.state.accounts.standings.values():
+        for blocked in one.state.accounts.statuses.values():
             assert not (blocked.blocked_at_ms and one.state.user_sessions(blocked.user_id))
         if first.ok:
             before = table_checksums(one.state)

@@ -98,11 +98,11 @@ def test_a_seat_stands_turned_on_its_floor() -> None:
         assert world.seat(**wrong).code == "malformed"
 
 
-def with_parts(*pieces: bytes) -> Premises:
+def with_parts(*chunks: bytes) -> Premises:
     world = upgraded()
     assert world.do(RaiseVersion(3)).ok
-    for piece in pieces:
-        assert world.do(AddPicturePart(piece), session="s-root").ok
+    for chunk in chunks:
+        assert world.do(AddPicturePart(chunk), session="s-root").ok
     return world
 
 
@@ -115,7 +115,7 @@ def test_parts_live_as_long_as_an_image_uses_them() -> None:
     assert put(world, content=b"", parts=(b, a, b), discard=(raw, a), width=8_000).ok
     assert put(world, content=b"", parts=(a,), floor="3").ok
     spaces = restore(world.state.freeze().chunks()).spaces
-    assert spaces.pieces_of(spaces.pictures["hq"]["2"]) == [b"b", b"a", b"b"]
+    assert spaces.chunks_of(spaces.pictures["hq"]["2"]) == [b"b", b"a", b"b"]
     assert list(spaces.picture_parts) == [a, b]
     assert put(world).ok
     assert list(world.state.spaces.picture_parts) == [a]
@@ -124,13 +124,13 @@ def test_parts_live_as_long_as_an_image_uses_them() -> None:
 
 
 def test_abandoned_uploads_are_bounded_and_expire() -> None:
-    pieces = [bytes([number]) for number in range(MAX_UNUSED_PICTURE_PARTS + 2)]
-    world = with_parts(*pieces)
-    assert [part.content for part in world.state.spaces.unused_parts()] == pieces[2:]
-    assert put(world, content=b"", parts=(part_id(pieces[2]),)).ok
+    chunks = [bytes([number]) for number in range(MAX_UNUSED_PICTURE_PARTS + 2)]
+    world = with_parts(*chunks)
+    assert [part.content for part in world.state.spaces.unused_parts()] == chunks[2:]
+    assert put(world, content=b"", parts=(part_id(chunks[2]),)).ok
     world.now_ms += UNUSED_PICTURE_PART_MS
     assert world.do(AddPicturePart(b"new"), session="s-root").ok
-    assert [part.content for part in world.state.spaces.picture_parts.values()] == [pieces[2], b"new"]
+    assert [part.content for part in world.state.spaces.picture_parts.values()] == [chunks[2], b"new"]
 
 
 def test_the_total_size_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:

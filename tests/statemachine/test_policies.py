@@ -73,14 +73,14 @@ def limits(result: BasketResult | SeriesResult) -> list[int]:
     return [each.limit for each in result.items]
 
 
-@pytest.mark.parametrize(("version", "told"), [(1, (90, None, 0)), (2, (90, 30, WEEKS[1][0]))])
-def test_a_basket_says_what_is_left_since_version_2(version: int, told: tuple[int | None, ...]) -> None:
+@pytest.mark.parametrize(("version", "reported"), [(1, (90, None, 0)), (2, (90, 30, WEEKS[1][0]))])
+def test_a_basket_says_what_is_left_since_version_2(version: int, reported: tuple[int | None, ...]) -> None:
     world = with_policy(Policy(weekly_minutes=90))
     world.state.version = version
     items = tuple(want(world, seat, seat, EVENING) for seat in ("A1", "A2"))
     result = world.do(BookTogether(items), session="s-ann").result
     assert isinstance(result, BasketResult)
-    assert (result.items[1].limit, result.items[1].left, result.items[1].next_cell) == told
+    assert (result.items[1].limit, result.items[1].left, result.items[1].next_cell) == reported
 
 
 def test_a_basket_says_which_item_goes_beyond_which_limit() -> None:
@@ -123,7 +123,7 @@ def test_a_series_says_which_day_goes_beyond_which_limit() -> None:
     assert limits(replayed.result) == [0, 0, 2], "what is remembered keeps its limits through a snapshot"
 
 
-def ask(world: World, name: str, seat: str, start: int, slots: int = 1, user: str = "ann") -> Outcome:
+def request(world: World, name: str, seat: str, start: int, slots: int = 1, user: str = "ann") -> Outcome:
     return world.do(want(world, name, seat, start, slots), session=f"s-{user}")
 
 
@@ -142,29 +142,29 @@ def test_a_refusal_says_how_much_is_left_and_which_start_would_do(
 ) -> None:
     """Ann has two hours, and asks for two more from the second one on."""
     world = with_policy(Policy(**policy))
-    assert ask(world, "b1", "A1", EVENING, 2).ok
-    refused = ask(world, "b2", "A2", EVENING + HOUR, 2)
+    assert request(world, "b1", "A1", EVENING, 2).ok
+    refused = request(world, "b2", "A2", EVENING + HOUR, 2)
     assert (refused.code, refused.result) == (code, limit)
     following = limit.next_cell + -(limit.next_cell - WINDOWS[0][0]) % HOUR  # the first slot from there on
-    assert ask(world, "b3", "A2", following, 2).ok
-    assert ask(world, "b4", "A3", EVENING + HOUR, 2, "bob").ok, "everybody has limits of their own"
+    assert request(world, "b3", "A2", following, 2).ok
+    assert request(world, "b4", "A3", EVENING + HOUR, 2, "bob").ok, "everybody has limits of their own"
 
 
 def test_a_time_limit_counts_what_begins_then_and_was_not_given_back() -> None:
     world = with_policy(Policy(weekly_minutes=120))
     last = EVENING + CELLS_PER_DAY  # on the last day of a week
-    assert ask(world, "b1", "A1", last, 2).ok
-    assert ask(world, "b2", "A1", last + CELLS_PER_DAY, 2).ok
-    assert ask(world, "b3", "A2", EVENING).code == "too-much-that-week"
+    assert request(world, "b1", "A1", last, 2).ok
+    assert request(world, "b2", "A1", last + CELLS_PER_DAY, 2).ok
+    assert request(world, "b3", "A2", EVENING).code == "too-much-that-week"
     assert world.cancel("b1").ok
-    assert ask(world, "b4", "A2", EVENING).ok
-    assert ask(world, "b5", "A2", EVENING + 3 * HOUR, 3).code == "too-long", "no week has that much"
+    assert request(world, "b4", "A2", EVENING).ok
+    assert request(world, "b5", "A2", EVENING + 3 * HOUR, 3).code == "too-long", "no week has that much"
 
 
 def test_who_waits_is_served_when_the_week_has_room_again() -> None:
     world = with_policy(Policy(weekly_minutes=60))
-    assert ask(world, "taken", "A1", EVENING, user="bob").ok
-    assert ask(world, "b1", "A2", EVENING + CELLS_PER_DAY).ok
+    assert request(world, "taken", "A1", EVENING, user="bob").ok
+    assert request(world, "b1", "A2", EVENING + CELLS_PER_DAY).ok
     assert world.do(JoinWaitlist("w1", want(world, "for-ann", "A1", EVENING)), session="s-ann").ok
     assert world.cancel("taken", user="bob").ok
     assert "for-ann" not in world.state.bookings.by_id
@@ -229,12 +229,12 @@ def limited_for(whose: str, policy: Policy) -> World:
 
 def test_the_closest_limit_counts() -> None:
     world = limited_for("group", Policy(longest_minutes=60))
-    assert ask(world, "b1", "A1", EVENING, 2).result == Limit(60)
+    assert request(world, "b1", "A1", EVENING, 2).result == Limit(60)
     own = SetLimits("ann", (OwnPolicy("hq", Policy(longest_minutes=120)),), (0, 0))
     assert world.do(own, session="s-root").ok
     assert world.applied.events[0][1] == LimitsChanged("ann", "root", world.state.now_ms)
-    assert ask(world, "b1", "A1", EVENING, 2).ok
-    assert ask(world, "b2", "A2", EVENING, 2, "bob").result == Limit(60)
+    assert request(world, "b1", "A1", EVENING, 2).ok
+    assert request(world, "b2", "A2", EVENING, 2, "bob").result == Limit(60)
     assert world.do(own, session="s-root").ok and not world.applied.events, "it is so already"
     assert differences(world.state) == []
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok
@@ -306,7 +306,7 @@ def test_no_way_of_booking_goes_beyond_a_limit(
         before = dict(world.state.bookings.by_id)
         outcome = carry_out(world, number, *act)
         if outcome is not None:
-            _limits_are_told(policy, outcome)
+            _limits_are_reported(policy, outcome)
         assert not complaints(world.state)
         _nobody_has_too_much(world, policy, before)
 
@@ -347,16 +347,16 @@ def carry_out(
     return None
 
 
-def _limits_are_told(policy: Policy, outcome: Outcome) -> None:
+def _limits_are_reported(policy: Policy, outcome: Outcome) -> None:
     """Each code of a policy comes with its limit, alone or among others."""
-    told: list[tuple[str, int]] = []
+    result: list[tuple[str, int]] = []
     if isinstance(outcome.result, Limit):
-        told = [(outcome.code, outcome.result.value)]
+        result = [(outcome.code, outcome.result.value)]
     if isinstance(outcome.result, BasketResult | SeriesResult):
-        told = [(each.code, each.limit) for each in outcome.result.items]
+        result = [(each.code, each.limit) for each in outcome.result.items]
     elif outcome.code in LIMIT_OF:
-        assert told, outcome
-    for code, limit in told:
+        assert result, outcome
+    for code, limit in result:
         if code == "too-long":
             most = (
                 policy.longest_minutes,

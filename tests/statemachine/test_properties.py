@@ -1,6 +1,6 @@
 """What holds for every log: no overlap, determinism, exactly once, refusals that change nothing.
 
-The judges are proved too: `tests/controls` shows each of them state machines with planted bugs, and they have to notice.
+The checkers are proved too: `tests/controls` shows each of them state machines with planted bugs, and they have to notice.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine.state import State, restore
-from scripts.tools.model import judges
+from scripts.tools.model import properties
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.derived import differences
 from scripts.tools.model.logs import Batch, encoded, logs
@@ -18,12 +18,12 @@ QUICK = settings(
     max_examples=100, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
 )
 
-JUDGES = [
-    judges.departures,
-    judges.partings,
-    judges.changing_refusals,
-    judges.repetitions,
-    judges.empty_offers,
+CHECKS = [
+    properties.departures,
+    properties.partings,
+    properties.changing_refusals,
+    properties.repetitions,
+    properties.empty_offers,
 ]
 
 
@@ -34,10 +34,10 @@ JUDGES = [
 def test_every_log_passes_every_judge(batches: list[Batch]) -> None:
     """The model agrees, members do not part, refusals change nothing, repetitions neither, and what is offered is free.
 
-    One log is for all of them: to make one up takes longer than to judge it.
+    One log is for all of them: to make one up takes longer than to check it.
     """
-    for judge in JUDGES:
-        assert judge(batches) == [], judge.__name__
+    for check in CHECKS:
+        assert check(batches) == [], check.__name__
 
 
 @QUICK

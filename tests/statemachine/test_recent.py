@@ -44,7 +44,7 @@ def test_a_restored_state_knows_nothing_of_what_was_before() -> None:
 
 def test_any_history_is_undone_exactly() -> None:
     """Two seats, bookings across midnight, few changes kept: every index from the floor on reads as it was then."""
-    chance = random.Random(seed_of_run())
+    rng = random.Random(seed_of_run())
     occupancy = Occupancy(ScanMeter())
     occupancy.recent = OccupancyHistory(limit=100)
     occupancy.put_space(Space("hq", "HQ", "UTC", 0, 1440, 60, (Seat("A", "A"), Seat("B", "B")), "1.0"))
@@ -54,13 +54,13 @@ def test_any_history_is_undone_exactly() -> None:
     seen = [(0, 0)]
     for index in range(1, 400):
         occupancy.recent.index = index
-        for _ in range(chance.randrange(3)):
-            if live and chance.random() < 0.5:
-                seat, start, end = live.pop(chance.randrange(len(live)))
+        for _ in range(rng.randrange(3)):
+            if live and rng.random() < 0.5:
+                seat, start, end = live.pop(rng.randrange(len(live)))
                 occupancy.release(seats[seat], start, end)
             else:
-                seat, start = chance.randrange(2), chance.randrange(window[1] - 40)
-                end = start + chance.randrange(1, 40)
+                seat, start = rng.randrange(2), rng.randrange(window[1] - 40)
+                end = start + rng.randrange(1, 40)
                 if occupancy.claim(seats[seat], start, end):
                     live.append((seat, start, end))
         seen.append((cells_between(seats[0], *window), cells_between(seats[1], *window)))

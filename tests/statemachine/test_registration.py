@@ -45,7 +45,7 @@ def a_world(registration: Registration = "invitation", *domains: str, by_mail: b
     return world
 
 
-def sound(world: World) -> None:
+def assert_valid(world: World) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -67,7 +67,7 @@ def register(world: World, login: str, invitation: str = "") -> Outcome:
     return world.do(command, scope=f"login:{login}")
 
 
-def ask(world: World, address: str, name: str = "a1") -> Outcome:
+def request(world: World, address: str, name: str = "a1") -> Outcome:
     return world.do(AskToRegister(name, secret(name), address, "ru", "c1"), scope="x")
 
 
@@ -86,7 +86,7 @@ def test_anybody_may_until_an_administrator_says_otherwise() -> None:
         "whether a login is taken is nobody's business"
     )
     assert invite(world).code == "registration-closed"
-    sound(world)
+    assert_valid(world)
     assert world.do(SetRegistration(RegistrationRule()), session="s-root").ok
     assert world.state.registration.rules == []
     assert register(world, "dora").ok
@@ -104,7 +104,7 @@ def test_an_invitation_gives_a_role_and_groups_and_is_used_up() -> None:
     assert register(world, "carl", "none").code == "invitation-ended"
     outcome = invite(world, groups=("guests", "founders"), uses=2)
     assert isinstance(outcome.result, Invitation)
-    sound(world)
+    assert_valid(world)
     assert world.do(RemoveGroup("guests"), session="s-root").ok
     for login in ("carl", "dora"):
         assert register(world, login, "i1").ok
@@ -119,7 +119,7 @@ def test_an_invitation_gives_a_role_and_groups_and_is_used_up() -> None:
         if each.what == "invitation-used"
     ]
     assert used == [("root", "carl", "i1"), ("root", "dora", "i1"), ("root", "emil", "i2")]
-    sound(world)
+    assert_valid(world)
 
 
 def test_an_invitation_ends_with_time_and_with_its_maker() -> None:
@@ -143,7 +143,7 @@ def test_an_invitation_ends_with_time_and_with_its_maker() -> None:
     assert register(world, "carl", "i2").code == "invitation-ended"
     assert not world.state.registration.invitations
     assert not world.state.registration.by_hash
-    sound(world)
+    assert_valid(world)
 
 
 @pytest.mark.parametrize(
@@ -168,7 +168,7 @@ def test_what_no_node_sends(command: Command) -> None:
 def test_who_reads_mail_at_the_domain_gets_an_invitation() -> None:
     world = a_world("domain", "example.org")
     assert register(world, "carl").code == "invitation-needed"
-    assert ask(world, "Carl@Example.org").ok
+    assert request(world, "Carl@Example.org").ok
     assert [event for _, event in world.applied.events] == [Invited("a1", "", world.now_ms)]
     assert register(world, "carl", "a1").ok
     settings = world.state.notifications.settings["carl"]
@@ -179,11 +179,11 @@ def test_who_reads_mail_at_the_domain_gets_an_invitation() -> None:
         (),
     )
     assert register(world, "dora", "a1").code == "invitation-ended"
-    sound(world)
-    assert ask(world, "dora@example.org", "a2").ok
+    assert_valid(world)
+    assert request(world, "dora@example.org", "a2").ok
     assert world.do(SetRegistration(RegistrationRule("domain", ("other.org",))), session="s-root").ok
     assert register(world, "dora", "a2").code == "invitation-ended", "the setting has changed"
-    assert ask(world, "dora@other.org", "a3").ok
+    assert request(world, "dora@other.org", "a3").ok
     world.now_ms += ASKED_INVITATION_MS
     assert register(world, "dora", "a3").code == "invitation-ended"
 
@@ -195,7 +195,7 @@ def test_a_stranger_who_asks_learns_nothing() -> None:
     wanted = [*["often@example.org"] * (MAX_CODES_PER_ADDRESS + 1), "no@example.org", "yes@example.org"]
     seen = set()
     for number, address in enumerate(wanted):
-        outcome = ask(world, address, f"a{number}")
+        outcome = request(world, address, f"a{number}")
         seen.add((outcome.code, outcome.position, outcome.result, len(world.applied.events)))
     assert seen == {("ok", 0, None, 1)}
     kept = [each.address for each in world.state.registration.invitations.values()]

@@ -44,10 +44,11 @@ def test_a_change_of_what_a_log_does_raises_the_version() -> None:
     now, before = outcomes.today(), outcomes.pinned()
     again = "Then pin it: python -m tests.statemachine.outcomes"
     assert now.outcomes == before.outcomes or now.rules_version != before.rules_version, (
-        "The same log has other outcomes than before. If a rule does something else now, raise RULES_VERSION in statemachine/rules_fingerprint.py; "
+        "The same log has other outcomes than before. If a rule does something else now, raise FINGERPRINT_REVISION in "
+        "statemachine/rules_fingerprint.py; "
         f"if only the form of what is told has changed, leave it. {again}"
     )
-    assert now == before, f"RULES_VERSION was raised. {again}"
+    assert now == before, f"FINGERPRINT_REVISION was raised. {again}"
 
 
 def test_a_released_version_is_told_as_it_was(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -84,7 +85,7 @@ def test_whatever_changes_the_rules_changes_it(monkeypatch: pytest.MonkeyPatch) 
     assert len(seen) == 5
     again = struct(("seat", str), ("slots", int))
     assert rules_fingerprint.fingerprint(kind=again) == rules_fingerprint.fingerprint(kind=base)
-    for module, name in ((rules_fingerprint, "RULES_VERSION"), (limits, "MAX_SESSIONS_PER_USER")):
+    for module, name in ((rules_fingerprint, "FINGERPRINT_REVISION"), (limits, "MAX_SESSIONS_PER_USER")):
         rules_fingerprint.fingerprint.cache_clear()
         monkeypatch.setattr(module, name, getattr(module, name) + 1)
         seen.add(rules_fingerprint.fingerprint(kind=base))

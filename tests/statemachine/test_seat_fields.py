@@ -51,7 +51,7 @@ def values(world: Premises, seat: str = "A1") -> tuple[FieldValue, ...]:
     return () if details is None else details.values
 
 
-def sound(world: Premises) -> None:
+def assert_valid(world: Premises) -> None:
     assert complaints(world.state) == []
     assert differences(world.state) == []
 
@@ -74,7 +74,7 @@ def test_seats_have_what_the_fields_of_their_space_allow() -> None:
     ):
         assert world.seat(values=wrong).code == "malformed", wrong
     assert values(world) == everything
-    sound(world)
+    assert_valid(world)
 
 
 def test_seats_lose_what_the_fields_no_longer_allow() -> None:
@@ -85,7 +85,7 @@ def test_seats_lose_what_the_fields_no_longer_allow() -> None:
     assert (values(world), values(world, "A2")) == (has(screen=27), has(side="south"))
     assert world.revise(name="Another").ok
     assert values(world) == has(screen=27), "what is not touched stays"
-    sound(world)
+    assert_valid(world)
 
 
 @pytest.mark.parametrize(
@@ -122,7 +122,7 @@ def test_who_waits_for_a_large_screen_gets_one() -> None:
     assert wait_for(world, "w2", large).result == world.state.waitlist.by_id["w1"], "the same wish"
     assert world.seat("A3", values=has(screen=32)).ok
     assert world.state.bookings.by_id["b-w1"].seat_id == "A3"
-    sound(world)
+    assert_valid(world)
 
 
 @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ class Reading:
         outcome = wait_for(self.world, f"w{self.made}", Condition("screen", relation, size), user=user)
         assert outcome.code in (("ok", "unknown-seat", "booked-already") if self.known else ("malformed",))
 
-    def judge(self) -> None:
+    def check(self) -> None:
         """Who is served gets what they want, and nobody waits for what is free."""
         for _, event in self.world.applied.events:
             if isinstance(event, WaiterPromoted):
@@ -224,8 +224,8 @@ def test_whatever_is_combined(steps: list[tuple[Any, ...]], restored_at: int) ->
         if number == restored_at:
             reading.world.state = restore(reading.world.state.freeze().chunks())
         getattr(reading, name)(*arguments)
-        reading.judge()
-        sound(reading.world)
+        reading.check()
+        assert_valid(reading.world)
 
 
 def test_a_seat_without_a_value_meets_nothing() -> None:
@@ -254,4 +254,4 @@ def test_only_its_user_writes_the_subject() -> None:
     assert world.do(WriteNote("b1", None, "Talk"), session="s-ann").ok
     details = world.state.bookings.details["b1"]
     assert (details.note, details.subject) == ("at noon", "Talk")
-    sound(world)
+    assert_valid(world)

@@ -27,7 +27,7 @@ from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, A
 from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations, Invitee, SetAttendees
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
-from deskraft.statemachine.delivery.address_consent.rules import obstacle
+from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
 from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
@@ -176,7 +176,7 @@ def test_moved_meetings_do_not_fill_the_mail_counters(version: int, fair: bool) 
         target = office.booking("m0", "A1", slot.start_cell, grid=slot.grid)
         assert office.do(MoveBooking(office.state.bookings.by_id["m0"].revision, target), session="s-eve").ok
         office.batch()
-        assert (obstacle(office.state, "ann", "ann@example.org", "", office.now_ms) is None) == fair
+        assert (check_can_mail(office.state, "ann", "ann@example.org", "", office.now_ms) is None) == fair
 
 
 @BOTH_VERSIONS

@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from deskraft.statemachine import limits
 from deskraft.statemachine import upkeep as timers
 from deskraft.statemachine.state import State
-from scripts.tools.model import judges
+from scripts.tools.model import properties
 from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences
 from scripts.tools.model.logs import Batch, encoded, logs
-from scripts.tools.small_limits import PIECES, SIZES, limited
+from scripts.tools.small_limits import CHUNKS, SIZES, limited
 
 LIMITS = [
     *(
@@ -26,7 +26,7 @@ LIMITS = [
         "deskraft.statemachine.accounts.login_throttle.rules.MAX_COUNT",
         "deskraft.statemachine.accounts.sessions.rules.MAX_FORGOTTEN_KEYS",
     ),
-    *(name for name in PIECES if name.startswith("deskraft.statemachine.") and ".limits." not in name),
+    *(name for name in CHUNKS if name.startswith("deskraft.statemachine.") and ".limits." not in name),
 ]
 FEW = settings(
     max_examples=6, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
@@ -38,7 +38,7 @@ def test_a_limit_may_be_tiny(name: str) -> None:
     @FEW
     @given(logs(), st.sampled_from(SIZES))
     def holds(batches: list[Batch], size: int) -> None:
-        _judge({name: size}, batches)
+        _check({name: size}, batches)
 
     holds()
 
@@ -46,12 +46,12 @@ def test_a_limit_may_be_tiny(name: str) -> None:
 @settings(FEW, max_examples=60)
 @given(logs(), st.dictionaries(st.sampled_from(LIMITS), st.sampled_from(SIZES), min_size=2, max_size=12))
 def test_several_may_be(batches: list[Batch], sizes: dict[str, int]) -> None:
-    _judge(sizes, batches)
+    _check(sizes, batches)
 
 
-def _judge(sizes: dict[str, int], batches: list[Batch]) -> None:
+def _check(sizes: dict[str, int], batches: list[Batch]) -> None:
     with limited(sizes):
-        assert judges.partings(batches) == []
+        assert properties.partings(batches) == []
         state = State()
         for index, batch in enumerate(batches, 1):
             state.apply(index, encoded(batch))

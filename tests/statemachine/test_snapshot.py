@@ -46,7 +46,7 @@ def test_a_restored_state_is_the_same(world: World) -> None:
     state = world.state
     restored = restore(state.freeze().chunks())
     assert restored.checksum() == state.checksum()
-    assert (restored.index, restored.digest, restored.now_ms, restored.born) == (
+    assert (restored.index, restored.digest, restored.now_ms, restored.bootstrapped) == (
         state.index,
         state.digest,
         state.now_ms,
@@ -155,10 +155,10 @@ def rows_of(table: str, rows: Any) -> bytes:
     return msgspec.msgpack.encode(Rows(table, 0, msgspec.Raw(msgspec.msgpack.encode(rows))))
 
 
-def framed(pieces: list[bytes]) -> list[bytes]:
+def framed(chunks: list[bytes]) -> list[bytes]:
     chain, frames = b"", []
-    for piece in pieces:
-        chain, frame = snapshot_frames.frame(chain, piece)
+    for chunk in chunks:
+        chain, frame = snapshot_frames.frame(chain, chunk)
         frames.append(frame)
     return frames
 
@@ -196,7 +196,7 @@ def test_a_trailer_that_lies(written: bytes) -> None:
 
 def test_rows_that_cannot_be(written: bytes, world: World) -> None:
     """One row of each kind twice, or without its owner, or doubled seats: each is refused by its own check."""
-    pieces = bodies(written)
+    chunks = bodies(written)
     for at, table, complaint in (
         (1, "spaces", "duplicate space"),
         (2, "users", "duplicate user"),
@@ -204,18 +204,18 @@ def test_rows_that_cannot_be(written: bytes, world: World) -> None:
         (4, "bookings", "duplicate booking"),
         (5, "outcomes", "duplicate idempotency key"),
     ):
-        rows = TABLES[table].decode(msgspec.msgpack.decode(pieces[at], type=Rows).rows)
+        rows = TABLES[table].decode(msgspec.msgpack.decode(chunks[at], type=Rows).rows)
         twice = rows_of(table, [*rows, rows[0]])
         with pytest.raises(SnapshotError, match=complaint):
-            restore(framed([*pieces[:at], twice, *pieces[at + 1 :]]))
+            restore(framed([*chunks[:at], twice, *chunks[at + 1 :]]))
     with pytest.raises(SnapshotError, match="session for an unknown user"):
-        restore(framed([*pieces[:2], *pieces[3:]]))
+        restore(framed([*chunks[:2], *chunks[3:]]))
     with pytest.raises(SnapshotError, match="booking for an unknown seat"):
-        restore(framed([pieces[0], *pieces[2:]]))
+        restore(framed([chunks[0], *chunks[2:]]))
     with pytest.raises(SnapshotError, match="tables out of order"):
-        restore(framed([pieces[0], pieces[2], pieces[1], *pieces[3:]]))
+        restore(framed([chunks[0], chunks[2], chunks[1], *chunks[3:]]))
     with pytest.raises(SnapshotError, match="second header"):
-        restore(framed([pieces[0], *pieces]))
+        restore(framed([chunks[0], *chunks]))
     live = world.state.bookings.by_id["b2"]
     for change, complaint in (
         ({"id": "x", "start_cell": live.end_cell - 1, "end_cell": live.end_cell + 1}, "overlapping bookings"),
@@ -225,4 +225,4 @@ def test_rows_that_cannot_be(written: bytes, world: World) -> None:
         wrong = msgspec.structs.replace(live, **change)
         extra = rows_of("bookings", [*world.state.bookings.by_id.values(), wrong])
         with pytest.raises(SnapshotError, match=complaint):
-            restore(framed([*pieces[:4], extra, *pieces[5:]]))
+            restore(framed([*chunks[:4], extra, *chunks[5:]]))

@@ -71,7 +71,7 @@ class Premises(World):
         details = msgspec.structs.replace(known, **change)
         return self.admin(PutSeat(self.state.spaces.by_id["hq"].revision, new, details, consent))
 
-    def told(self, kind: type[BookingAffected]) -> list[str]:
+    def affected_ids(self, kind: type[BookingAffected]) -> list[str]:
         """The ids of the bookings that the last entry had events of a kind for."""
         return [event.booking.id for _, event in self.applied.events if isinstance(event, kind)]
 
@@ -170,7 +170,7 @@ def test_kept_bookings_stay_and_are_told(world: Premises) -> None:
     seen = affected(world.revise(closing=closing))
     done = change(world.revise(closing=closing, consent=ChangeConsent(seen.token, "keep", "")))
     assert (done.affected, done.cancelled) == (1, 0)
-    assert world.told(BookingAffected) == ["b1"]
+    assert world.affected_ids(BookingAffected) == ["b1"]
     assert [type(event) for _, event in world.applied.events] == [SpaceRevised, BookingAffected]
     assert world.state.bookings.by_id["b1"].status == "confirmed"
     assert world.book("b2").code == "seat-taken", "nobody may overlap"
@@ -255,7 +255,7 @@ def test_an_outage_touches_what_it_newly_covers(world: Premises) -> None:
     assert world.seat("A1", ChangeConsent(seen.token, "keep", "so it is"), outages=(first,)).ok
     longer = Outage(FREE_CELL - 1, FREE_CELL + HOUR, "")
     assert world.seat("A1", outages=(longer,)).ok, "the booking has been looked at before"
-    assert world.told(BookingAffected) == []
+    assert world.affected_ids(BookingAffected) == []
     assert isinstance(world.applied.events[0][1], SeatRevised)
 
 
@@ -321,7 +321,7 @@ def test_rows_that_cannot_be(world: Premises) -> None:
     from tests.statemachine.test_snapshot import bodies, framed, rows_of
 
     assert world.revise(name="Other").ok
-    pieces = bodies(b"".join(world.state.freeze().chunks()))
+    chunks = bodies(b"".join(world.state.freeze().chunks()))
     for table, rows, complaint in (
         ("space_rules", [SpaceRules("hq")] * 2, "duplicate space rules"),
         ("space_rules", [SpaceRules("none")], "rules for an unknown space"),
@@ -331,7 +331,7 @@ def test_rows_that_cannot_be(world: Premises) -> None:
         ("seat_details", [SeatDetails("hq", "A1", "A1", retired=True)], "details for an unknown seat"),
     ):
         with pytest.raises(SnapshotError, match=complaint):
-            restore(framed([*pieces[:2], rows_of(table, rows), *pieces[3:]]))
+            restore(framed([*chunks[:2], rows_of(table, rows), *chunks[3:]]))
 
 
 def test_hours_of_a_date() -> None:

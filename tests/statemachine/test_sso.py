@@ -34,10 +34,10 @@ CORP = Provider("a", "A", "https://a", "c", None, (), "l", "m", "g", "root", "st
 SEALED = Sealed((("kid", b"box"),), (), b"")
 
 
-def any_command(world: World, dice: Random, name: str) -> Command:
-    user = dice.choice(list(world.state.accounts.users.values()))
-    provider, subject, sid = dice.choice("ab"), dice.choice("stuvwx"), dice.choice(("", "1", "2"))
-    groups, yes = tuple(dice.sample(("root", "staff", "other"), 2)), dice.random() < 0.5
+def any_command(world: World, rng: Random, name: str) -> Command:
+    user = rng.choice(list(world.state.accounts.users.values()))
+    provider, subject, sid = rng.choice("ab"), rng.choice("stuvwx"), rng.choice(("", "1", "2"))
+    groups, yes = tuple(rng.sample(("root", "staff", "other"), 2)), rng.random() < 0.5
     claims = sso.Claims(provider, CORP.issuer, subject, sid, subject, subject, "a@example.org", groups)
     applicant = next((each.id for each in world.state.sso.applicants.values()), "")
     commands: list[Command] = [
@@ -58,7 +58,7 @@ def any_command(world: World, dice: Random, name: str) -> Command:
         ResetPassword(user.id, name),
         EraseAccount(user.password_hash),
     ]
-    return dice.choice(commands)
+    return rng.choice(commands)
 
 
 def test_any_order(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -66,13 +66,13 @@ def test_any_order(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(store, "MAX_USED_FLOWS", 5)
     done = set()
     for seed in range(20):
-        world, dice = World(), Random(seed)
+        world, rng = World(), Random(seed)
         state = world.state
         assert world.do(RaiseVersion(2)).ok
         for step in range(150):
-            command = any_command(world, dice, f"n{step}")
+            command = any_command(world, rng, f"n{step}")
             assert needed(command, 1) == (2 if isinstance(command, SsoCommand | SsoSettingsCommand) else 1)
-            if world.do(command, session=dice.choice(["", *state.accounts.sessions])).ok:
+            if world.do(command, session=rng.choice(["", *state.accounts.sessions])).ok:
                 done.add(type(command))
             assert any(
                 is_active_administrator(state, each)

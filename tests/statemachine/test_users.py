@@ -20,15 +20,23 @@ from deskraft.statemachine.accounts.sessions.model import (
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterBorn
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat, SpaceCreated
-from scripts.tools.model.builders import DAY_MS, HOUR_MS, MONTH_MS, NOW_MS, World, birth, new_space
+from scripts.tools.model.builders import (
+    DAY_MS,
+    HOUR_MS,
+    MONTH_MS,
+    NOW_MS,
+    World,
+    bootstrap_command,
+    new_space,
+)
 
 
 def test_birth_makes_the_administrator_and_the_spaces() -> None:
     world = World(populated=False)
-    assert not world.state.born
-    outcome = world.do(birth(new_space("hq"), new_space("loft", 30)))
+    assert not world.state.bootstrapped
+    outcome = world.do(bootstrap_command(new_space("hq"), new_space("loft", 30)))
     assert outcome.ok
-    assert world.state.born
+    assert world.state.bootstrapped
     assert world.state.accounts.users["root"].role == "admin"
     assert list(world.state.spaces.by_id) == ["hq", "loft"]
     assert [type(event) for _, event in world.applied.events] == [
@@ -45,7 +53,7 @@ def test_birth_makes_the_administrator_and_the_spaces() -> None:
 def test_birth_happens_once() -> None:
     world = World()
     before = world.state.spaces.by_id.copy()
-    assert world.do(birth(new_space("other"))).code == "already-born"
+    assert world.do(bootstrap_command(new_space("other"))).code == "already-born"
     assert world.state.spaces.by_id == before
 
 
@@ -53,7 +61,7 @@ def test_nothing_happens_before_birth() -> None:
     world = World(populated=False)
     command = RegisterUser("ann", "ann", "ann", "hash")
     assert world.do(command, key="k").code == "not-born"
-    assert world.do(birth()).ok
+    assert world.do(bootstrap_command()).ok
     assert world.do(command, key="k").ok, "not-born is not remembered"
 
 
@@ -74,9 +82,9 @@ def test_nothing_happens_before_birth() -> None:
 )
 def test_a_senseless_space_is_malformed(space: NewSpace) -> None:
     world = World(populated=False)
-    assert world.do(birth(space)).code == "malformed"
-    assert world.do(birth(new_space("hq"), new_space("hq"))).code == "malformed"
-    assert not world.state.born
+    assert world.do(bootstrap_command(space)).code == "malformed"
+    assert world.do(bootstrap_command(new_space("hq"), new_space("hq"))).code == "malformed"
+    assert not world.state.bootstrapped
     assert not world.state.accounts.users
 
 

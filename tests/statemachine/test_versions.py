@@ -16,7 +16,7 @@ from deskraft.statemachine.protocol import Envelope, decode_envelope, encode_env
 from deskraft.statemachine.spaces.spaces.model import Seat
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import UnknownVersionError, encode, in_form_of, needed
-from scripts.tools.model.builders import World, birth
+from scripts.tools.model.builders import World, bootstrap_command
 
 OLD = range(1, 2)
 NEXT = range(1, 3)
@@ -81,7 +81,7 @@ def test_what_is_newer_than_the_version_is_no_command_yet(since: Callable[[str, 
     """As for an older program, which cannot read it; else the two would part. The key is free afterwards."""
     since("RegisterUser", 2)
     world = World(State(NEXT), populated=False)
-    assert world.do(birth()).ok
+    assert world.do(bootstrap_command()).ok
     eve = RegisterUser("eve", "eve", "eve", "hash")
     assert world.do(eve, key="k").code == "malformed"
     assert world.applied.results[0][:3] == (0, "", "")
@@ -90,11 +90,11 @@ def test_what_is_newer_than_the_version_is_no_command_yet(since: Callable[[str, 
 
 
 def test_new_fields_count_when_they_are_used_however_deep(since: Callable[[str, int], None]) -> None:
-    assert needed(birth(), 1) == 1
+    assert needed(bootstrap_command(), 1) == 1
     since("Seat.label", 2)
     assert needed(RegisterUser("eve", "eve", "eve", "hash"), 1) == 1
     assert needed(Seat("A1", ""), 1) == 1
-    assert needed(birth(), 1) == 2, "its spaces have seats with labels"
+    assert needed(bootstrap_command(), 1) == 2, "its spaces have seats with labels"
 
 
 def test_what_an_older_program_reads_is_written_as_it_would_write_it(
@@ -115,14 +115,14 @@ def test_what_an_older_program_reads_is_written_as_it_would_write_it(
     before = world.state.freeze()
     assert "declined" not in before.tables
     restored = restore(before.chunks(), NEXT)
-    assert restored.accounts.standings == world.state.accounts.standings
+    assert restored.accounts.statuses == world.state.accounts.statuses
     assert restored.checksum() == world.state.checksum()
     assert world.do(RaiseVersion(2)).ok
     after = world.state.freeze()
     assert "declined" in after.tables
     assert restore(after.chunks(), NEXT).checksum() == world.state.checksum()
-    standing = world.state.accounts.standings["ann"]
-    assert [len(msgpack.decode(encode(standing, version))) for version in (1, 2)] == [7, 8]
+    account_status = world.state.accounts.statuses["ann"]
+    assert [len(msgpack.decode(encode(account_status, version))) for version in (1, 2)] == [7, 8]
 
 
 def test_records_without_later_fields_are_not_taken_apart(since: Callable[[str, int], None]) -> None:

@@ -415,7 +415,7 @@ def test_a_person_can_be_taken_out_of_all_lines() -> None:
     world = World()
     world.booked("b1", user="bob")
     join(world, "w1")
-    waitlist.forget_user(world.state, ApplyContext(99, world.now_ms), "ann")
+    waitlist.purge_user(world.state, ApplyContext(99, world.now_ms), "ann")
     assert not world.state.waitlist.by_id
     assert not world.state.waitlist.queues
 

@@ -11,7 +11,7 @@ import secrets
 from deskraft.api.accounts.factors import operator_codes
 from deskraft.api.auth.key_upkeep import encrypted
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config import data_keys
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.factors.model import UserFactors
@@ -55,7 +55,7 @@ async def sealed_seed(context: RequestContext, user_id: str, seed: bytes) -> byt
 
 
 def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProof:
-    """The proof for a typed code; a wrong one of six digits names no factor. Raises `Refusal`."""
+    """The proof for a typed code; a wrong one of six digits names no factor. Raises `ApiError`."""
     services = context.services
     user = services.replica.state.accounts.users[own.user_id]
     made_ms = operator_codes.made_at_ms(
@@ -71,7 +71,7 @@ def proof_of(context: RequestContext, own: UserFactors, code: str) -> FactorProo
         if each.seed
     }
     if seeds and not any(seeds.values()):
-        raise Refusal(
+        raise ApiError(
             "unavailable",
             "This node's secret file cannot decrypt your authenticator key. Use a passkey or a recovery code.",
         )

@@ -12,15 +12,15 @@ from msgspec.structs import replace
 
 from deskraft.api.accounts.factors import codes, passkeys
 from deskraft.api.accounts.sessions.browser import session_cookie, signed_in
-from deskraft.api.accounts.sessions.routes import tokens_answer
+from deskraft.api.accounts.sessions.routes import tokens_response
 from deskraft.api.auth import tickets
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.pending_login import PENDING_MS, PendingLogIn
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import idle_ms
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.accounts.factors.checks import is_valid, next_code_ms
@@ -70,10 +70,10 @@ _LOG_IN_PROBLEMS = (
     *_PROOF_PROBLEMS, "ticket-ended", "credentials-changed", "user-blocked", "one-time-password-ended", "passwords-off", "sso-failed",
     "sso-not-allowed", "factor-review-needed",
 )  # fmt: skip
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/factor/options",
     "List the factors that a log-in can use",
     {200: FactorOptionsView},
@@ -87,13 +87,13 @@ CALLS = Routes()
 async def options(context: RequestContext, body: FactorOptionsBody) -> web.Response:
     state = await context.read_state()
     if not body.ticket and passkeys.host_of(context) is None:
-        raise Refusal("no-passkeys")
+        raise ApiError("no-passkeys")
     return _options(
         context, state.accounts.factors[_pending(context, body.ticket).user_id] if body.ticket else None, ""
     )
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/factor",
     "Log in with a second factor or a passkey",
     {200: TokensView},
@@ -104,10 +104,10 @@ async def options(context: RequestContext, body: FactorOptionsBody) -> web.Respo
 )
 async def log_in(context: RequestContext, body: FactorLogInBody) -> web.Response:
     """Takes `ticket` with `code` or `passkey`, or `passkey` alone. `code` is an app's code or a recovery code."""
-    return tokens_answer(context, await _open_session(context, body), new_device=True)
+    return tokens_response(context, await _open_session(context, body), new_device=True)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/browser/factor",
     "Sign in from a page with a second factor or a passkey",
     {200: PageTokenView},
@@ -130,7 +130,7 @@ async def sign_in(context: RequestContext, body: FactorLogInBody) -> web.Respons
     return signed_in(context, session)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/step-up/options",
     "List the factors that a step-up can use",
     {200: FactorOptionsView},
@@ -143,7 +143,7 @@ async def step_up_options(context: RequestContext, _: EmptyBody) -> web.Response
     return _options(context, await _own(context), context.identity().session_id)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/step-up",
     "Confirm the session with a second factor",
     {204: None},
@@ -159,7 +159,7 @@ async def step_up(context: RequestContext, body: ProofBody) -> web.Response:
         else await _proof(context, own, body, context.identity().session_id)
     )
     outcome = await submit(context, StepUp(proof), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
 def is_repeated(context: RequestContext, scope: str) -> bool:
@@ -172,15 +172,15 @@ async def _own(context: RequestContext) -> UserFactors:
     state = await context.read_state()
     own = state.accounts.factors.get(context.user_of(state, context.identity()).id)
     if context.services.config.web.authentication.strict_step_up:
-        raise Refusal("fresh-login-needed", "Log out and in again, then do this within five minutes.")
+        raise ApiError("fresh-login-needed", "Log out and in again, then do this within five minutes.")
     if own is None:
-        raise Refusal("factor-setup-needed")
+        raise ApiError("factor-setup-needed")
     return own
 
 
 def _options(context: RequestContext, own: UserFactors | None, session_id: str) -> web.Response:
     has_app = own is not None and any(each.kind == "totp" for each in own.factors)
-    return json_answer(
+    return json_response(
         FactorOptionsView(has_app, passkeys.request_options(context, own, session_id)), context.index
     )
 
@@ -188,7 +188,7 @@ def _options(context: RequestContext, own: UserFactors | None, session_id: str) 
 def _pending(context: RequestContext, ticket: str) -> PendingLogIn:
     pending = tickets.read(context.services, ticket, PendingLogIn)
     if pending is None or not pending.holds(context.services.replica.state):
-        raise Refusal("ticket-ended")
+        raise ApiError("ticket-ended")
     return pending
 
 
@@ -199,7 +199,7 @@ async def _open_session(context: RequestContext, body: FactorLogInBody) -> Sessi
         pending.user_id if pending else passkeys.Assertion(body.passkey or {}).user_id
     )
     if own is None:
-        raise Refusal("wrong-factor")
+        raise ApiError("wrong-factor")
     user = state.accounts.users[own.user_id]
     command = pending.command if pending else PasskeyLogIn("", user.id, idle_ms(state, user.id))
     scope = f"login:{user.login_key}"
@@ -223,20 +223,20 @@ async def _open_session(context: RequestContext, body: FactorLogInBody) -> Sessi
     if not isinstance(outcome.result, Session):
         if outcome.code != "wrong-factor":  # the rule has recorded that
             context.note_failure("log-in-failed", user.id, outcome.code)
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
     if outcome.result.created_at_ms + PENDING_MS <= context.services.replica.now_ms():
         # a key is remembered for a day; a recorded request must not work so long
-        raise Refusal("ticket-ended")
+        raise ApiError("ticket-ended")
     return outcome.result
 
 
 async def _proof(
     context: RequestContext, own: UserFactors, body: ProofBody, session_id: str, *, alone: bool = False
 ) -> FactorProof:
-    """For the log. Of what is wrong only an app's code gets there, to be counted. Raises `Refusal`."""
+    """For the log. Of what is wrong only an app's code gets there, to be counted. Raises `ApiError`."""
     try:
         proof = await _verified(context, own, body, session_id, alone=alone)
-    except Refusal as refusal:
+    except ApiError as refusal:
         if refusal.code == "wrong-factor" and not alone:  # anonymous clients write nothing
             context.note_failure(
                 "factor-refused", own.user_id, "recovery-code" if body.passkey is None else "passkey"
@@ -244,7 +244,7 @@ async def _proof(
         raise
     seconds = math.ceil((next_code_ms(own) - context.services.replica.now_ms()) / 1000)
     if proof.method == "totp" and seconds > 0:
-        raise Refusal(
+        raise ApiError(
             "too-many-attempts",
             "Too many codes were wrong. Wait, or use a passkey or a recovery code.",
             headers={"Retry-After": str(seconds)},
@@ -262,5 +262,5 @@ async def _verified(
             context, own, passkeys.Assertion(body.passkey), session_id, alone=alone
         )
     if proof.method != "totp" and not is_valid(own, proof):
-        raise Refusal("wrong-factor")
+        raise ApiError("wrong-factor")
     return proof

@@ -17,8 +17,8 @@ from deskraft.api.auth import tickets
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.qr_codes import qr_code
 from deskraft.statemachine.accounts.factors.checks import is_required
@@ -69,10 +69,10 @@ class FactorPolicyBody(Body, frozen=True):
     required_of: RequiredOf
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/factors", "My second factors", {200: FactorsView}, for_enrolment=True)
+@ROUTES.get("/api/v1/me/factors", "My second factors", {200: FactorsView}, for_enrolment=True)
 async def list_all(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     user = context.user_of(state, context.identity())
@@ -87,10 +87,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
         password_needed=own is None and by_password,
         passkey_host=passkeys.host_of(context),
     )
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/factor-setup",
     "Start adding a second factor",
     {200: FactorSetupView},
@@ -123,16 +123,16 @@ async def begin(context: RequestContext, body: FactorSetupBody) -> web.Response:
         ),
     )
     if body.kind == "passkey":
-        return json_answer(
+        return json_response(
             FactorSetupView(ticket, passkey=passkeys.creation_options(context, user, own, random)),
             context.index,
         )
     address = codes.address_of(random, user.login, services.config.cluster)
     qr = await asyncio.to_thread(qr_code.__wrapped__, address)  # no cache for a secret
-    return json_answer(FactorSetupView(ticket, codes.secret_text(random), qr), context.index)
+    return json_response(FactorSetupView(ticket, codes.secret_text(random), qr), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/factors",
     "Add a second factor",
     {200: RecoveryCodesView},
@@ -152,14 +152,14 @@ async def add(context: RequestContext, body: NewFactorBody) -> web.Response:
 async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
     setup, identity = tickets.read(context.services, body.ticket, Setup), context.identity()
     if setup is None or setup.session_id != identity.session_id:
-        raise Refusal("ticket-ended")
+        raise ApiError("ticket-ended")
     if setup.kind == "passkey":
         passkey = await passkeys.created(context, body.passkey or {}, setup.random)
         return Factor(passkeys.id_of(identity.user_id, passkey.credential_id), body.name, b"", passkey)
     strict = context.services.config.web.authentication.strict_totp
     step = codes.step_of(setup.random, body.code, context.services.replica.now_ms(), strict=strict)
     if step is None:
-        raise Refusal("wrong-factor")
+        raise ApiError("wrong-factor")
     return Factor(
         setup.factor_id,
         body.name,
@@ -169,7 +169,7 @@ async def _verified(context: RequestContext, body: NewFactorBody) -> Factor:
     )
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/recovery-codes",
     "Replace my recovery codes",
     {200: RecoveryCodesView},
@@ -188,17 +188,17 @@ async def _with_recovery_codes(
     before = state.accounts.factors.get(user_id)
     made = {codes.recovery_hash(each): each for each in codes.recovery_codes(context)}
     if before and not made.keys().isdisjoint(before.recovery_hashes) and not is_repeated(context, user_id):
-        raise Refusal("key-reused")  # the log has forgotten the key, and the new codes would be the old ones
+        raise ApiError("key-reused")  # the log has forgotten the key, and the new codes would be the old ones
     hashes = tuple(made)[:RECOVERY_CODES]
     outcome = await submit(
         context, RenewRecoveryCodes(hashes) if factor is None else AddFactor(factor, hashes), body
     )
     own = context.services.replica.state.accounts.factors.get(user_id)
     taken = [made[each] for each in own.recovery_hashes if each in made] if own else []
-    return json_answer(RecoveryCodesView(taken), outcome.index)
+    return json_response(RecoveryCodesView(taken), outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/me/factors/{factor_id}",
     "Remove a second factor",
     {204: None},
@@ -208,10 +208,10 @@ async def _with_recovery_codes(
 async def remove(context: RequestContext, _: None) -> web.Response:
     """The recovery codes are deleted with the last factor."""
     outcome = await submit(context, RemoveFactor(path_id_or_empty(context, "factor_id")), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/factors/{factor_id}/keep",
     "Confirm that a second factor is mine",
     {204: None},
@@ -223,10 +223,10 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 async def keep(context: RequestContext, body: EmptyBody) -> web.Response:
     """Clears `needs_review`, so that a passkey logs in alone again."""
     outcome = await submit(context, KeepFactor(path_id_or_empty(context, "factor_id")), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/factor-policy",
     "Who needs a second factor",
     {200: FactorPolicyView},
@@ -234,10 +234,10 @@ async def keep(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def policy(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return json_answer(FactorPolicyView(next(iter(state.accounts.factor_policy), "nobody")), context.index)
+    return json_response(FactorPolicyView(next(iter(state.accounts.factor_policy), "nobody")), context.index)
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/admin/factor-policy",
     "Choose who needs a second factor",
     {204: None},
@@ -248,10 +248,10 @@ async def policy(context: RequestContext, _: None) -> web.Response:
 )
 async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Response:
     outcome = await submit(context, RequireFactors(body.required_of), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/reset-factors",
     "Remove all second factors of a user",
     {204: None},
@@ -263,4 +263,4 @@ async def set_policy(context: RequestContext, body: FactorPolicyBody) -> web.Res
 async def reset(context: RequestContext, body: EmptyBody) -> web.Response:
     """Also ends the user's sessions and access tokens. Not for the caller's own account."""
     outcome = await submit(context, ResetFactors(path_id_or_empty(context, "user_id")), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)

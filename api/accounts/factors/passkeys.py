@@ -17,7 +17,7 @@ import msgspec
 from deskraft.api.auth import tickets
 from deskraft.api.auth.pending_login import PENDING_MS
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.accounts.factors.model import Passkey, UserFactors
 from deskraft.statemachine.accounts.sessions.model import FactorProof
 from deskraft.statemachine.accounts.users.model import User
@@ -50,7 +50,7 @@ class _ClientData(msgspec.Struct):
 
 
 class Assertion:
-    """A browser's WebAuthn assertion, not yet verified. Raises `Refusal` when it is malformed."""
+    """A browser's WebAuthn assertion, not yet verified. Raises `ApiError` when it is malformed."""
 
     def __init__(self, given: Json) -> None:
         self.given = given
@@ -61,7 +61,7 @@ class Assertion:
             client_data = msgspec.json.decode(_bytes(credential.response.client_data), type=_ClientData)
             self.challenge = _bytes(client_data.challenge).decode()
         except (ValueError, RecursionError):
-            raise Refusal("wrong-factor", "This is not a valid passkey response.") from None
+            raise ApiError("wrong-factor", "This is not a valid passkey response.") from None
 
 
 def id_of(user_id: str, credential_id: bytes) -> str:
@@ -92,9 +92,9 @@ def _origins(context: RequestContext) -> list[str]:
 
 
 def creation_options(context: RequestContext, user: User, own: UserFactors | None, challenge: bytes) -> Json:
-    """For `navigator.credentials.create`. Raises `Refusal("no-passkeys")`."""
+    """For `navigator.credentials.create`. Raises `ApiError("no-passkeys")`."""
     if (host := host_of(context)) is None:
-        raise Refusal("no-passkeys")
+        raise ApiError("no-passkeys")
     return {
         "rp": {"id": host, "name": f"Deskraft {context.services.config.cluster}"},
         "user": {
@@ -127,7 +127,7 @@ def request_options(context: RequestContext, own: UserFactors | None, session_id
 
 
 async def created(context: RequestContext, given: Json, challenge: bytes) -> Passkey:
-    """The passkey that a browser has made. Raises `Refusal`."""
+    """The passkey that a browser has made. Raises `ApiError`."""
     host, origins = _host(context), _origins(context)
 
     def verify() -> Passkey:
@@ -138,21 +138,21 @@ async def created(context: RequestContext, given: Json, challenge: bytes) -> Pas
                 credential=given, expected_challenge=challenge, expected_rp_id=host, expected_origin=origins
             )
         except Exception as error:  # hostile CBOR and keys raise much besides the library's own errors
-            raise Refusal(
+            raise ApiError(
                 "wrong-factor", f"The passkey was not created for this request at {host}."
             ) from error
         return Passkey(made.credential_id, made.credential_public_key, made.sign_count, made.user_verified)
 
     passkey = await asyncio.to_thread(verify)
     if max(len(passkey.credential_id), len(passkey.public_key)) > MAX_CREDENTIAL_BYTES:
-        raise Refusal("wrong-factor", "The passkey is too large.")
+        raise ApiError("wrong-factor", "The passkey is too large.")
     return passkey
 
 
 async def proof_of(
     context: RequestContext, own: UserFactors, assertion: Assertion, session_id: str, *, alone: bool
 ) -> FactorProof:
-    """Verify a signature. `alone`: there was no first factor, so the authenticator must have verified its user. Raises `Refusal`."""
+    """Verify a signature. `alone`: there was no first factor, so the authenticator must have verified its user. Raises `ApiError`."""
     challenge = tickets.read(context.services, assertion.challenge, Challenge)
     factor_id = id_of(own.user_id, assertion.credential_id)
     passkey = next((each.passkey for each in own.factors if each.id == factor_id), None)
@@ -162,9 +162,9 @@ async def proof_of(
         or passkey is None
         or assertion.user_id not in ("", own.user_id)
     ):
-        raise Refusal("wrong-factor")
+        raise ApiError("wrong-factor")
     if alone and not passkey.user_verified:  # the finder of a key without a PIN could set one
-        raise Refusal("wrong-factor")
+        raise ApiError("wrong-factor")
     host, origins = _host(context), _origins(context)
 
     def verify() -> int:
@@ -181,7 +181,7 @@ async def proof_of(
                 require_user_verification=alone,
             ).new_sign_count
         except Exception as error:  # as above
-            raise Refusal("wrong-factor") from error
+            raise ApiError("wrong-factor") from error
 
     return FactorProof("passkey", factor_id, challenge.index, await asyncio.to_thread(verify))
 

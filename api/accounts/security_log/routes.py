@@ -15,8 +15,8 @@ from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import content_response, empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.security_log.model import DisownRecord
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
@@ -27,10 +27,12 @@ _WORD = "[!-~]{1,64}"
 _WHAT = text_parameter("what", "Only records of this kind, such as `log-in-failed`.", _WORD)
 _USER = text_parameter("user_id", "Only what this user did, and what was done to them.", _WORD)
 _ADDRESS = text_parameter("address", "Only what came from this IP address.", _WORD)
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/security-log", "My security log", {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR))
+@ROUTES.get(
+    "/api/v1/me/security-log", "My security log", {200: SecurityLogView}, query=(_WHAT, LIMIT, CURSOR)
+)
 async def own(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
@@ -38,7 +40,7 @@ async def own(context: RequestContext, _: None) -> web.Response:
     return _page(context, state, user.id, user.id)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/security-log/{number}/not-me",
     "Report a record as not mine",
     {204: None},
@@ -53,12 +55,12 @@ async def disown(context: RequestContext, body: EmptyBody) -> web.Response:
     user = context.user_of(state, identity)
     number = _number(context.request.match_info["number"])
     if number not in state.security.by_party.get(user.id, ()):
-        raise Refusal("not-found", "Your security log has no such record.")
+        raise ApiError("not-found", "Your security log has no such record.")
     outcome = await submit(context, DisownRecord(number), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/security-log",
     "The security log",
     {200: SecurityLogView},
@@ -70,7 +72,7 @@ async def whole(context: RequestContext, _: None) -> web.Response:
     return _page(context, state, context.query.get("user_id", ""), "")
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/security-log/export",
     "Export the security log",
     {200: str},
@@ -85,12 +87,12 @@ async def export(context: RequestContext, _: None) -> web.Response:
     numbers = list(records)
     begin = bisect_right(numbers, context.query.get("after", 0))
     views = [security_view(records[each], state) for each in numbers[begin : begin + EXPORTED_RECORDS]]
-    answer = content_answer(encode_lines(views), NDJSON, context.index)
+    answer = content_response(encode_lines(views), NDJSON, context.index)
     answer.headers["Cache-Control"] = "no-store"
     return answer
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/security-log/receipt",
     "A receipt for the security log",
     {200: SecurityReceiptView},
@@ -102,7 +104,7 @@ async def receipt(context: RequestContext, _: None) -> web.Response:
         ChainHeadView(each.chain, each.number, instant_of_ms(each.at_ms), each.hash.hex())
         for each in state.security.heads.values()
     ]
-    return json_answer(SecurityReceiptView(instant_of_ms(state.now_ms), heads), context.index)
+    return json_response(SecurityReceiptView(instant_of_ms(state.now_ms), heads), context.index)
 
 
 def _page(context: RequestContext, state: State, party: str, reader_id: str) -> web.Response:
@@ -110,7 +112,7 @@ def _page(context: RequestContext, state: State, party: str, reader_id: str) -> 
     numbers = list(log.by_party.get(party, ()) if party else log.records)
     before = _number(query["cursor"]) if "cursor" in query else log.count + 1
     if not before:
-        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
+        raise parameter_error("cursor", "is not a cursor returned by this endpoint")
     at = bisect_left(numbers, before)
     last, items = max(0, at - MAX_SCANNED), []
     while at > last:
@@ -123,7 +125,7 @@ def _page(context: RequestContext, state: State, party: str, reader_id: str) -> 
                 break
     cursor = str(numbers[at]) if at else None
     extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_answer(SecurityLogView(items, SECURITY_LOG_DAYS, cursor), context.index, extra=extra)
+    return json_response(SecurityLogView(items, SECURITY_LOG_DAYS, cursor), context.index, extra=extra)
 
 
 def _number(text: str) -> int:

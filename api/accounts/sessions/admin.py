@@ -10,7 +10,7 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.responses import empty_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.users.model import EndAllSessions
 
@@ -26,10 +26,10 @@ class EndAllSessionsBody(Body, frozen=True, omit_defaults=True):
     ] = False
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/end-sessions",
     "Log out all users",
     {204: None},
@@ -43,4 +43,4 @@ async def end_all(context: RequestContext, body: EndAllSessionsBody) -> web.Resp
     15 seconds.
     """
     outcome = await submit(context, EndAllSessions(body.tokens), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)

@@ -32,8 +32,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import PAGE_HEADER
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import me_view
 from deskraft.statemachine.accounts.sessions.model import RotateSession, Session
@@ -47,10 +47,10 @@ PROLONG_SHARE = (
 )
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/browser",
     "Sign in from a page",
     {200: PageTokenView},
@@ -91,7 +91,7 @@ def signed_in(context: RequestContext, session: Session) -> web.Response:
     )
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/browser/token",
     "Get an access token for a page",
     {200: PageTokenView, 204: None},
@@ -111,15 +111,15 @@ async def token(context: RequestContext, _: EmptyBody) -> web.Response:
     name = cookie_name(cookies.session_name, secure)
     given = context.request.cookies.get(name)
     if given is None:
-        return empty_answer(context.services.replica.applied_index)
+        return empty_response(context.services.replica.applied_index)
     session_id = cookies.read(given)
     now_ms = context.services.replica.now_ms()
     state = await context.read_state()
     session = state.session(session_id, now_ms) if session_id else None
     if session is None:
         index = context.index or context.services.replica.applied_index
-        return empty_answer(index, extra=[set_cookie(name, "", 0, secure)])
-    return await token_answer(context, session, set_session_cookie(context, session, secure))
+        return empty_response(index, extra=[set_cookie(name, "", 0, secure)])
+    return await access_token_response(context, session, set_session_cookie(context, session, secure))
 
 
 def set_session_cookie(context: RequestContext, session: Session, secure: bool) -> tuple[str, str]:
@@ -132,17 +132,19 @@ def set_session_cookie(context: RequestContext, session: Session, secure: bool) 
 
 
 def session_cookie(context: RequestContext) -> str | None:
-    """The request's session cookie. Raises `Refusal("foreign-page")`."""
+    """The request's session cookie. Raises `ApiError("foreign-page")`."""
     name = cookie_name(context.services.browser_cookies.session_name, _page_is_secure(context))
     return context.request.cookies.get(name)
 
 
 def refuse_foreign_page(context: RequestContext) -> None:
-    """Raises `Refusal("foreign-page")` unless the request comes from a page of the cluster."""
+    """Raises `ApiError("foreign-page")` unless the request comes from a page of the cluster."""
     _page_is_secure(context)
 
 
-async def token_answer(context: RequestContext, session: Session, *cookies: tuple[str, str]) -> web.Response:
+async def access_token_response(
+    context: RequestContext, session: Session, *cookies: tuple[str, str]
+) -> web.Response:
     """An access token for an active session. When it is due, the session is extended, and `cookies` are set."""
     replica = context.services.replica
     lifetime_ms = idle_ms(replica.state, session.user_id)
@@ -156,7 +158,7 @@ async def token_answer(context: RequestContext, session: Session, *cookies: tupl
         session_id="",
     )
     if not outcome.ok:
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
     assert isinstance(outcome.result, Session)
     return _session_response(context, outcome.result, *cookies)
 
@@ -168,22 +170,22 @@ def _session_response(context: RequestContext, session: Session, *cookies: tuple
     view = PageTokenView(
         access, "Bearer", ACCESS_SECONDS, me_view(state, state.accounts.users[session.user_id])
     )
-    return json_answer(view, context.index, extra=cookies)
+    return json_response(view, context.index, extra=cookies)
 
 
 def _page_is_secure(context: RequestContext) -> bool:
-    """Whether the requesting page was served over HTTPS. Raises `Refusal("foreign-page")` for any page but the cluster's."""
+    """Whether the requesting page was served over HTTPS. Raises `ApiError("foreign-page")` for any page but the cluster's."""
     request = context.request
     origin = request.headers.get("Origin", "")
     try:
         parts = urlsplit(origin)
     except ValueError:  # broken brackets of an IPv6 address
-        raise Refusal("foreign-page") from None
+        raise ApiError("foreign-page") from None
     here = (request.host, context.client.origin.partition("://")[2])
     same = parts.scheme in ("http", "https") and parts.netloc.lower() in here
     ours = same or context.services.origins.allows(origin)
     if not ours or request.headers.get(PAGE_HEADER) != "1":
-        raise Refusal("foreign-page")
+        raise ApiError("foreign-page")
     return parts.scheme == "https"
 
 

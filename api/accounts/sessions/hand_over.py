@@ -14,10 +14,10 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.accounts.sessions.browser import refuse_foreign_page, session_cookie, token_answer
+from deskraft.api.accounts.sessions.browser import access_token_response, refuse_foreign_page, session_cookie
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.wire.accounts import ChallengeView, GrantView, PageTokenView
 
@@ -48,10 +48,10 @@ class HandOverBody(Body, frozen=True):
     ]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/browser/key",
     "Bind a browser's key to its session",
     {200: GrantView, 204: None},
@@ -72,11 +72,11 @@ async def bind(context: RequestContext, body: PageKeyBody) -> web.Response:
     now_ms = context.services.replica.now_ms()
     session = state.session(session_id, now_ms) if session_id else None
     if session is None or now_ms - session.created_at_ms > BIND_MS:
-        return empty_answer(context.index)
-    return json_answer(GrantView(cookies.seal("grant", f"{session.id}.{body.public_key}")), context.index)
+        return empty_response(context.index)
+    return json_response(GrantView(cookies.seal("grant", f"{session.id}.{body.public_key}")), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/browser/challenge",
     "Get a challenge for a browser's key to sign",
     {200: ChallengeView},
@@ -91,10 +91,10 @@ async def challenge(context: RequestContext, _: EmptyBody) -> web.Response:
     refuse_foreign_page(context)
     replica = context.services.replica
     text = context.services.browser_cookies.seal("challenge", str(replica.now_ms()))
-    return json_answer(ChallengeView(text), replica.applied_index)
+    return json_response(ChallengeView(text), replica.applied_index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/browser/hand-over",
     "Get an access token for a page on another host",
     {200: PageTokenView, 204: None},
@@ -112,12 +112,12 @@ async def hand_over(context: RequestContext, body: HandOverBody) -> web.Response
     state = await context.read_state()
     now_ms = context.services.replica.now_ms()
     if granted is None or asked_ms is None or abs(now_ms - int(asked_ms)) > CHALLENGE_MS:
-        return empty_answer(context.index)
+        return empty_response(context.index)
     session_id, _, public_key = granted.partition(".")
     session = state.session(session_id, now_ms)
     if session is None or not _is_signed(public_key, body):
-        return empty_answer(context.index)
-    return await token_answer(context, session)
+        return empty_response(context.index)
+    return await access_token_response(context, session)
 
 
 def _is_signed(public_key: str, body: HandOverBody) -> bool:

@@ -23,14 +23,14 @@ from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.people import display_name_of
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import me_view, user_view
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.registration.model import RegisterUser
-from deskraft.statemachine.accounts.registration.rules import is_counted, network_wait_ms, why_not
+from deskraft.statemachine.accounts.registration.rules import check_registration, is_counted, network_wait_ms
 from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession, Session
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.cluster.flags import REGISTRATION_SEEDED
@@ -43,10 +43,10 @@ audit = logging.getLogger("deskraft.audit")
 MAX_LOGIN_ATTEMPTS = 3  # the hash may be renewed by another log-in between verification and the log
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/register",
     "Register",
     {201: UserView},
@@ -79,20 +79,20 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     invitation = b"" if body.invitation is None else hash_of(body.invitation.strip())
     state = await context.read_state()
     repeated = key is not None and state.outcome_of(scope, key) is not None
-    if not repeated and (obstacle := why_not(state, invitation)) is not None:
-        raise Refusal(obstacle)
+    if not repeated and (violation := check_registration(state, invitation)) is not None:
+        raise ApiError(violation)
     if not repeated and _awaits_stricter_rule(context, state):
-        raise Refusal("registration-closed")
+        raise ApiError("registration-closed")
     network = (
         services.throttle.name_of_network(context.client.address) if is_counted(state, invitation) else ""
     )
     if not repeated and network and (wait_ms := network_wait_ms(state, network, services.replica.now_ms())):
-        raise Refusal("too-many-registrations", headers={"Retry-After": str(-(-wait_ms // 1000))})
+        raise ApiError("too-many-registrations", headers={"Retry-After": str(-(-wait_ms // 1000))})
     if not repeated and not invitation:
         require_proof(context, body.proof, scope)
     if not repeated and state.user_by_login_key(login_key) is not None:
         # Refused without the log, so that anonymous clients can neither spend the keys of a user nor the time of hashing.
-        raise Refusal("login-taken")
+        raise ApiError("login-taken")
     source, words = source_of(context.client.address), names_here(context, state)
     await services.passwords.refuse_weak(body.password, login, words, context.remaining_seconds(), source)
     password_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
@@ -102,9 +102,9 @@ async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     )
     outcome = await context.execute(command, scope=scope, key=key, body=body, session_id="")
     if not outcome.ok:
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
     assert isinstance(outcome.result, User)
-    return json_answer(user_view(outcome.result), outcome.index, status=201)
+    return json_response(user_view(outcome.result), outcome.index, status=201)
 
 
 def _awaits_stricter_rule(context: RequestContext, state: State) -> bool:
@@ -121,7 +121,7 @@ def names_here(context: RequestContext, state: State) -> list[str]:
     return [context.services.config.cluster, *(space.name for space in state.spaces.by_id.values())]
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/login",
     "Log in",
     {200: TokensView},
@@ -140,26 +140,26 @@ def names_here(context: RequestContext, state: State) -> list[str]:
 )
 async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
     """Opens a session, which is valid on every node."""
-    return tokens_answer(context, await open_session(context, body, body.device_token), new_device=True)
+    return tokens_response(context, await open_session(context, body, body.device_token), new_device=True)
 
 
 async def open_session(context: RequestContext, body: SignInBody, device_token: str | None) -> Session:
-    """Verify the password and open a session. Raises `Refusal`."""
+    """Verify the password and open a session. Raises `ApiError`."""
     services = context.services
     context.idempotency_key()  # reject a bad key before checking the password
     try:
         _, login_key = canonical_login(body.login)
-    except Refusal:
-        raise Refusal("wrong-credentials") from None  # not a valid login
+    except ApiError:
+        raise ApiError("wrong-credentials") from None  # not a valid login
     state = await context.read_state()
-    if not state.born:  # the first administrator's password is not wrong, only early
-        raise Refusal("not-born")
+    if not state.bootstrapped:  # the first administrator's password is not wrong, only early
+        raise ApiError("not-born")
     known = state.user_by_login_key(login_key)
     now_ms = services.replica.now_ms()
     device = None
     if known is not None:
-        standing = state.accounts.standings.get(known.id)
-        strange_before_ms = standing.strange_before_ms if standing is not None else 0
+        account_status = state.accounts.statuses.get(known.id)
+        strange_before_ms = account_status.strange_before_ms if account_status is not None else 0
         device = services.device_tokens.read(device_token, known.id, now_ms, strange_before_ms)
     with await services.throttle.log_in(
         login_key, context.client.address, device, context.remaining_seconds()
@@ -172,7 +172,7 @@ async def open_session(context: RequestContext, body: SignInBody, device_token: 
             if outcome.ok:
                 attempt.succeeded()
             session = _session_of(outcome)
-        except Refusal as refusal:
+        except ApiError as refusal:
             _note_log_in(context, known, attempt, refusal.code)
             raise
         _note_log_in(context, known, attempt, "ok")
@@ -193,7 +193,7 @@ def _note_log_in(context: RequestContext, known: User | None, attempt: Attempt, 
 
 
 async def _log_in(context: RequestContext, body: SignInBody, login_key: str, attempt: Attempt) -> Outcome:
-    """Verify the password and ask the log for a session. Raises `Refusal("wrong-credentials")`."""
+    """Verify the password and ask the log for a session. Raises `ApiError("wrong-credentials")`."""
     services = context.services
     source = source_of(context.client.address, known=attempt.of_known_device)
     user = (await context.read_state()).user_by_login_key(login_key)
@@ -201,13 +201,15 @@ async def _log_in(context: RequestContext, body: SignInBody, login_key: str, att
     right = await services.passwords.verify(body.password, stored, context.remaining_seconds(), source)
     if user is None or not right:
         attempt.failed()
-        raise Refusal("wrong-credentials")
+        raise ApiError("wrong-credentials")
     new_hash = ""
     if services.passwords.is_outdated(user.password_hash):
         new_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
     session_id = uuid7(services.replica.now_ms())
     lifetime_ms = idle_ms(services.replica.state, user.id)
-    command = OpenSession(session_id, user.id, user.password_hash, new_hash, lifetime_ms, attempt.to_forget())
+    command = OpenSession(
+        session_id, user.id, user.password_hash, new_hash, lifetime_ms, attempt.keys_to_clear()
+    )
     outcome = await context.execute(
         command, scope=f"login:{login_key}", key=context.idempotency_key(), body=body, session_id=""
     )
@@ -218,7 +220,7 @@ async def _log_in(context: RequestContext, body: SignInBody, login_key: str, att
     return outcome
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/refresh",
     "Exchange a refresh token",
     {200: TokensView},
@@ -240,10 +242,10 @@ async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
         body=body,
         session_id="",
     )
-    return tokens_answer(context, _session_of(outcome))
+    return tokens_response(context, _session_of(outcome))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/logout",
     "Log out",
     {204: None},
@@ -254,24 +256,24 @@ async def refresh(context: RequestContext, body: RefreshBody) -> web.Response:
 async def log_out(context: RequestContext, body: EmptyBody) -> web.Response:
     """Ends the session on every node at once."""
     outcome = await submit(context, CloseSession(), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get("/api/v1/me", "Get the current user", {200: MeView}, with_one_time_password=True)
+@ROUTES.get("/api/v1/me", "Get the current user", {200: MeView}, with_one_time_password=True)
 async def me(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
-    return json_answer(me_view(state, context.user_of(state, identity)), context.index)
+    return json_response(me_view(state, context.user_of(state, identity)), context.index)
 
 
 def _session_of(outcome: Outcome) -> Session:
     if not outcome.ok:
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
     assert isinstance(outcome.result, Session)
     return outcome.result
 
 
-def tokens_answer(context: RequestContext, session: Session, *, new_device: bool = False) -> web.Response:
+def tokens_response(context: RequestContext, session: Session, *, new_device: bool = False) -> web.Response:
     """The tokens of a session."""
     services = context.services
     view = TokensView(
@@ -281,4 +283,4 @@ def tokens_answer(context: RequestContext, session: Session, *, new_device: bool
         refresh_token=services.refresh_tokens.issue(session),
         device_token=services.device_tokens.issue(session.user_id, session.id) if new_device else "",
     )
-    return json_answer(view, context.index)
+    return json_response(view, context.index)

@@ -8,7 +8,7 @@ import hashlib
 from deskraft.api.accounts.sso.relying_party import Json, SsoError
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.core.people import tidy_name
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.oidc_presets import GOOGLE_ISSUER, HOSTED_DOMAIN
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.statemachine.accounts.sso.model import Claims
@@ -31,7 +31,7 @@ def identifier(token: Json, name: str) -> str:
 
 
 def lacks_essentials(provider: Provider, token: Json, *, is_known: bool) -> bool:
-    """Whether the ID token lacks a claim without which this log-in could be judged wrongly."""
+    """Whether the ID token lacks a claim without which this log-in could be checked wrongly."""
     wanted = [] if is_known else [provider.login_claim, provider.mail_claim]
     wanted += [provider.groups_claim] if _named_groups(provider) else []
     return any(_claim(token, name) is None for name in wanted)
@@ -123,6 +123,6 @@ def _login(subject: str, *preferred: object) -> tuple[str, str]:
     """The first that can be a login."""
     for each in (*preferred, subject):
         if isinstance(each, str):
-            with contextlib.suppress(Refusal):
+            with contextlib.suppress(ApiError):
                 return canonical_login(each)
     return canonical_login("user-" + hashlib.sha256(subject.encode()).hexdigest()[:12])

@@ -11,7 +11,7 @@ from deskraft.api.auth import tickets
 from deskraft.api.auth.handlers import path_id_or_empty, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.sso.model import UnlinkIdentity
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
@@ -24,21 +24,21 @@ class LinkBody(Body, frozen=True):
     password: GivenPassword
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/identities", "My links to identity providers", {200: IdentitiesView})
+@ROUTES.get("/api/v1/me/identities", "My links to identity providers", {200: IdentitiesView})
 async def list_all(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     user = context.user_of(state, context.identity())
     providers = [ProviderNameView(each.id, each.name) for each in state.sso.providers.values()]
-    return json_answer(
+    return json_response(
         IdentitiesView(identities_of(state, user.id), providers, user.password_hash != NO_PASSWORD),
         context.index,
     )
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/identities/{provider}",
     "Start linking my account",
     {200: LinkView},
@@ -54,12 +54,12 @@ async def link(context: RequestContext, body: LinkBody) -> web.Response:
     ticket = tickets.LinkTicket(
         services.replica.now_ms() + tickets.TICKET_MS, provider.id, context.identity().session_id
     )
-    return json_answer(
+    return json_response(
         LinkView(f"{PATH}/{provider.id}/start?link={tickets.write(services, ticket)}"), context.index
     )
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/me/identities/{provider}",
     "Unlink my account",
     {204: None},
@@ -70,4 +70,4 @@ async def unlink(context: RequestContext, _: None) -> web.Response:
     """Ends the sessions opened through it. Only links that the user created can be removed."""
     command = UnlinkIdentity(context.identity().user_id, path_id_or_empty(context, "provider"))
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)

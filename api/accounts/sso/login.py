@@ -21,7 +21,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.accounts.sessions.browser import cookie_name, set_cookie, set_session_cookie
-from deskraft.api.accounts.sessions.routes import tokens_answer
+from deskraft.api.accounts.sessions.routes import tokens_response
 from deskraft.api.accounts.sso.redirects import (
     allow_retry,
     end_trial,
@@ -62,7 +62,7 @@ from deskraft.api.auth.tickets import (
 from deskraft.api.auth.tokens import ADMINISTRATOR_IDLE_MS, idle_ms
 from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.endpoint import text_parameter
-from deskraft.api.core.problems import Refusal, parameter_refusal
+from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
@@ -106,18 +106,18 @@ _CALLBACK = (
     text_parameter("error", "The provider's error, if it returns no code."),
     ISS,
 )
-CALLS = Routes()
+ROUTES = Routes()
 
 
 async def provider_in_path(context: RequestContext) -> Provider:
-    """The provider that is meant. Raises `Refusal`."""
+    """The provider that is meant. Raises `ApiError`."""
     provider = (await seeded_state(context)).sso.providers.get(context.request.match_info["provider"])
     if provider is None:
-        raise Refusal("provider-not-found")
+        raise ApiError("provider-not-found")
     return provider
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/auth/oidc/{provider}/start",
     "Send a browser to an identity provider",
     {302: None},
@@ -134,7 +134,7 @@ async def start(context: RequestContext, _: None) -> web.Response:
     query, services, origin = context.query, context.services, public_origin(context)
     port, challenge = int(query.get("port", 0)), query.get("challenge", "")
     if bool(port) != bool(challenge) or port > 65535 or (port and "link" in query):
-        raise parameter_refusal(
+        raise parameter_error(
             "port", "must be a port number; it requires `challenge` and cannot be combined with `link`"
         )
     route = query["next"] if _ROUTE.fullmatch(query.get("next", "")) else "#/book"
@@ -182,7 +182,7 @@ async def start(context: RequestContext, _: None) -> web.Response:
         flow_cookie(context), tickets.write(services, ticket), FLOW_MS, is_secure(context), "Lax"
     )
     # A test asks for a log-in too, so that the administrator can try a colleague's account.
-    location = _authorization_url(endpoint, provider, flow, ask_again=bool(anew or trial))
+    location = _authorization_url(endpoint, provider, flow, request_again=bool(anew or trial))
     return redirect(context, location, cookie)
 
 
@@ -191,11 +191,11 @@ def _trial_ticket(context: RequestContext) -> TrialTicket | None:
         return None
     ticket = tickets.read(context.services, context.query["test"], TrialTicket)
     if ticket is None or ticket.provider_id != context.request.match_info["provider"]:
-        raise Refusal("sso-test-ended")
+        raise ApiError("sso-test-ended")
     return ticket
 
 
-def _authorization_url(endpoint: str, provider: Provider, flow: Flow, *, ask_again: bool) -> str:
+def _authorization_url(endpoint: str, provider: Provider, flow: Flow, *, request_again: bool) -> str:
     request = {
         "response_type": "code",
         "client_id": provider.client_id,
@@ -206,14 +206,14 @@ def _authorization_url(endpoint: str, provider: Provider, flow: Flow, *, ask_aga
         "code_challenge": s256(flow.verifier),
         "code_challenge_method": "S256",
     }
-    if ask_again:
+    if request_again:
         request["prompt"] = "login"
     if flow.max_age:
         request["max_age"] = str(flow.max_age)
     return f"{endpoint}{'&' if '?' in endpoint else '?'}{urlencode(request)}"
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/auth/oidc/{provider}/callback",
     "Receive the browser back from an identity provider",
     {302: None},
@@ -258,9 +258,9 @@ async def callback(context: RequestContext, _: None) -> web.Response:
             session = await _log_in(context, flow.state, claims, EmptyBody(), None)
             cookies.append(set_session_cookie(context, session, secure))
             location = f"/{flow.route}"
-    except (Refusal, *_FAILURES) as error:
-        if isinstance(error, Refusal) and error.code == "factor-needed":
-            location = "/#/factor?" + urlencode({**(error.members or {}), "next": flow.route})
+    except (ApiError, *_FAILURES) as error:
+        if isinstance(error, ApiError) and error.code == "factor-needed":
+            location = "/#/factor?" + urlencode({**(error.extra_fields or {}), "next": flow.route})
         else:
             location = failure(context, error, flow.port, flow.challenge, linking=bool(flow.session_id))
             if not flow.port and not flow.session_id:
@@ -268,7 +268,7 @@ async def callback(context: RequestContext, _: None) -> web.Response:
     return redirect(context, location, *cookies)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/oidc/token",
     "Finish single sign-on for a native client",
     {200: TokensView},
@@ -288,8 +288,8 @@ async def token(context: RequestContext, body: ProgramCodeBody) -> web.Response:
     """The code works once, within a minute."""
     ticket = tickets.read(context.services, body.code, ProgramTicket)
     if ticket is None or not hmac.compare_digest(ticket.challenge, s256(body.verifier)):
-        raise Refusal("sso-failed")
-    return tokens_answer(
+        raise ApiError("sso-failed")
+    return tokens_response(
         context, await _log_in(context, ticket.flow_id, ticket.claims, body, context.idempotency_key())
     )
 
@@ -354,14 +354,14 @@ async def _log_in(
         context.note_failure(
             "log-in-failed", known.user_id if known else "", outcome.code, claims.provider_id
         )
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
     return outcome.result
 
 
 async def _link(context: RequestContext, flow: Flow, claims: Claims) -> None:
     session = context.services.replica.state.accounts.login(flow.session_id)
     if session is None:
-        raise Refusal("unauthenticated")
+        raise ApiError("unauthenticated")
     outcome = await context.execute(
         LinkIdentity(flow.state, claims),
         scope=session.user_id,
@@ -370,7 +370,7 @@ async def _link(context: RequestContext, flow: Flow, claims: Claims) -> None:
         session_id=session.id,
     )
     if not outcome.ok:
-        raise Refusal(outcome.code)
+        raise ApiError(outcome.code)
 
 
 def _without_port(origin: str) -> str:

@@ -26,18 +26,18 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tickets import s256
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import text_parameter
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.sso.model import ProviderLogOut
 
 LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/oidc/{provider}/backchannel-logout",
     "Receive a provider's back-channel log-out",
     {200: None},
@@ -60,19 +60,19 @@ async def back_channel(context: RequestContext, _: None) -> web.Response:
     try:
         with context.waiting_outside():
             async with asyncio.timeout(services.features[RelyingParty].seconds):
-                said = await services.features[RelyingParty].verify(provider, token, is_id_token=False)
+                claims = await services.features[RelyingParty].verify(provider, token, is_id_token=False)
         _check_type(token, strict=services.config.web.authentication.strict_sso)
-        command = _command(provider.id, said)
+        command = _command(provider.id, claims)
     except (ProviderDownError, TimeoutError) as error:
         log_failure(context, error)
-        raise Refusal("provider-unavailable") from error
+        raise ApiError("provider-unavailable") from error
     except SsoError as error:
         log_failure(context, error)
-        raise Refusal("bad-request", "`logout_token` is missing or not valid.") from error
+        raise ApiError("bad-request", "`logout_token` is missing or not valid.") from error
     return await _log_out(context, None if command.token_id in services.replica.state.sso.used else command)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/auth/oidc/{provider}/frontchannel-logout",
     "Receive a provider's front-channel log-out",
     {200: None},
@@ -97,13 +97,13 @@ def _check_type(token: str, *, strict: bool) -> None:
         raise SsoError("invalid token claim: typ")
 
 
-def _command(provider_id: str, said: Json) -> ProviderLogOut:
-    subject, sid, token_id = (identifier(said, name) for name in ("sub", "sid", "jti"))
-    events = said.get("events")
+def _command(provider_id: str, claims: Json) -> ProviderLogOut:
+    subject, sid, token_id = (identifier(claims, name) for name in ("sub", "sid", "jti"))
+    events = claims.get("events")
     if (
         not isinstance(events, dict)
         or LOGOUT_EVENT not in events
-        or "nonce" in said
+        or "nonce" in claims
         or not token_id
         or not (subject or sid)
     ):
@@ -114,4 +114,4 @@ def _command(provider_id: str, said: Json) -> ProviderLogOut:
 async def _log_out(context: RequestContext, command: ProviderLogOut | None) -> web.Response:
     if command is not None:
         await context.execute(command, scope="sso", key=None, body=EmptyBody(), session_id="")
-    return empty_answer(context.index, status=200)
+    return empty_response(context.index, status=200)

@@ -15,8 +15,8 @@ from deskraft.api.accounts.sso.verification import MAX_LOGGED_CHARACTERS, reason
 from deskraft.api.auth import tickets
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tickets import FLOW_MS, TICKET_MS, Flow, TrialResult, TrialTicket
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response
 
 audit = logging.getLogger("deskraft.audit")
 
@@ -42,7 +42,7 @@ def failure(context: RequestContext, error: Exception, port: int, challenge: str
     """Where a browser is redirected. The page tries again when it is given the provider."""
     log_failure(context, error)
     match error:
-        case Refusal():
+        case ApiError():
             code = "unavailable" if error.status == 503 else error.code
         case ProviderDownError() | TimeoutError():
             code = "provider-unavailable"
@@ -68,7 +68,7 @@ def redirect(
 ) -> web.Response:
     """A 302 that sets these cookies."""
     headers = (("Location", location), ("Referrer-Policy", referrer), *cookies)
-    return empty_answer(context.services.replica.applied_index, status=302, extra=headers)
+    return empty_response(context.services.replica.applied_index, status=302, extra=headers)
 
 
 def is_secure(context: RequestContext) -> bool:

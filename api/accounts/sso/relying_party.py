@@ -204,8 +204,8 @@ class RelyingParty:
                 "POST" if form else "GET", url, headers=headers, data=form, allow_redirects=False
             ) as answer:
                 body = b""
-                async for piece in answer.content.iter_any():
-                    body += piece
+                async for chunk in answer.content.iter_any():
+                    body += chunk
                     if len(body) > MAX_ANSWER_BYTES:
                         raise SsoError(f"{url}: the response is too large")
             if answer.status != 200:

@@ -21,8 +21,8 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
 from deskraft.api.core.bodies import Body
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.statemachine.accounts.sso.preview import preview
 from deskraft.statemachine.accounts.sso_settings.model import Provider
@@ -44,10 +44,10 @@ class SsoTestCodeBody(Body, frozen=True):
     code: Annotated[str, Meta(max_length=32_768)]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sso/providers/{provider}/test",
     "Start a test log-in",
     {200: LinkView},
@@ -64,10 +64,10 @@ async def begin(context: RequestContext, body: SsoTestBody) -> web.Response:
     ends_at_ms = services.replica.now_ms() + tickets.FLOW_MS
     ticket = tickets.TrialTicket(ends_at_ms, provider.id, user.id, body.port, body.state)
     path = f"{PATH}/{provider.id}/start?test={tickets.write(services, ticket)}"
-    return json_answer(LinkView(path), context.index)
+    return json_response(LinkView(path), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sso/test-result",
     "Finish a test log-in",
     {200: SsoTestView},
@@ -82,17 +82,17 @@ async def finish(context: RequestContext, body: SsoTestCodeBody) -> web.Response
     state, user = await require_admin(context)
     ticket = tickets.read(context.services, body.code, tickets.TrialResult)
     if ticket is None or ticket.user_id != user.id:
-        raise Refusal("sso-test-ended")
+        raise ApiError("sso-test-ended")
     provider = state.sso.providers.get(ticket.provider_id)
     if provider is None:
-        raise Refusal("provider-not-found")
+        raise ApiError("provider-not-found")
     if ticket.flow is None:
-        return json_answer(SsoTestView(provider.id, "fails", ticket.error), context.index)
+        return json_response(SsoTestView(provider.id, "fails", ticket.error), context.index)
     try:
         received = await redeem(context, provider, ticket.flow, ticket.answer, is_test=True)
     except (SsoError, TimeoutError) as error:
-        return json_answer(SsoTestView(provider.id, "fails", reason_of(error)), context.index)
-    return json_answer(_report(context.services, provider, received), context.index)
+        return json_response(SsoTestView(provider.id, "fails", reason_of(error)), context.index)
+    return json_response(_report(context.services, provider, received), context.index)
 
 
 def _report(services: Services, provider: Provider, received: Received) -> SsoTestView:

@@ -22,8 +22,8 @@ from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.core.paging import MAX_SCANNED, cursor_position, next_link
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import staff_of
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, STAFF, is_wanted
@@ -49,10 +49,10 @@ from deskraft.wire.bookings import BookingsView
 ONE_TIME_BYTES = 10  # 16 letters and digits: 80 bits
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/users",
     "List users, oldest first",
     {200: ProfilesView},
@@ -79,10 +79,10 @@ async def users(context: RequestContext, _: None) -> web.Response:
     position += scanned
     cursor = str(position) if position < len(state.accounts.user_ids) else None
     extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_answer(ProfilesView(items, cursor), context.index, extra=extra)
+    return json_response(ProfilesView(items, cursor), context.index, extra=extra)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/users/{user_id}",
     "Get a user",
     {200: ProfileView},
@@ -90,10 +90,10 @@ async def users(context: RequestContext, _: None) -> web.Response:
 )
 async def user(context: RequestContext, _: None) -> web.Response:
     state, found = await _named(context)
-    return json_answer(profile_view(state, found), context.index)
+    return json_response(profile_view(state, found), context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/users/{user_id}/bookings",
     "List a user's bookings, newest first",
     {200: BookingsView},
@@ -110,11 +110,11 @@ async def _named(context: RequestContext) -> tuple[State, User]:
     state, _user = await require_admin(context)
     found = state.accounts.users.get(context.request.match_info["user_id"])
     if found is None or is_erased(found):
-        raise Refusal("user-not-found")
+        raise ApiError("user-not-found")
     return state, found
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/block",
     "Block a user",
     {204: None},
@@ -125,10 +125,10 @@ async def _named(context: RequestContext) -> tuple[State, User]:
 async def block(context: RequestContext, body: EmptyBody) -> web.Response:
     """Ends the user's sessions and prevents new log-ins. Their bookings stay."""
     outcome = await submit(context, SetBlocked(_subject(context), blocked=True), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/unblock",
     "Unblock a user",
     {204: None},
@@ -138,10 +138,10 @@ async def block(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
     outcome = await submit(context, SetBlocked(_subject(context), blocked=False), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/end-sessions",
     "Log a user out everywhere",
     {204: None},
@@ -151,10 +151,10 @@ async def unblock(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response:
     outcome = await submit(context, EndSessionsOf(_subject(context)), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/users/{user_id}",
     "Delete an account",
     {204: None},
@@ -164,12 +164,12 @@ async def end_sessions(context: RequestContext, body: EmptyBody) -> web.Response
 async def delete(context: RequestContext, _: None) -> web.Response:
     """Cancels the user's bookings and deletes their personal data. It cannot be undone."""
     if _subject(context) == context.identity().user_id:
-        raise Refusal("forbidden", "To delete your own account, use DELETE /api/v1/me or deskraft erase.")
+        raise ApiError("forbidden", "To delete your own account, use DELETE /api/v1/me or deskraft erase.")
     outcome = await submit(context, DeleteAccount(_subject(context)), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/promote",
     "Make a user an administrator",
     {204: None},
@@ -182,7 +182,7 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     return await _with_role(context, body, "admin")
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/demote",
     "Remove a user's administrator role",
     {204: None},
@@ -197,10 +197,10 @@ async def demote(context: RequestContext, body: EmptyBody) -> web.Response:
 
 async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> web.Response:
     outcome = await submit(context, SetRole(_subject(context), role), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/staff",
     "Set the spaces where a user is staff",
     {204: None},
@@ -212,10 +212,10 @@ async def _with_role(context: RequestContext, body: EmptyBody, role: Role) -> we
 async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
     """The assignment ends when the space is retired."""
     outcome = await submit(context, SetStaff(_subject(context), body.staff_of), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/limits",
     "Set a user's own booking limits",
     {204: None},
@@ -230,28 +230,28 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     """
     spaces = [each.space_id for each in body.policies]
     if len(set(spaces)) < len(spaces):
-        raise Refusal("invalid-body", errors=[("/policies", "contains the same space twice")])
+        raise ApiError("invalid-body", errors=[("/policies", "contains the same space twice")])
     policies = tuple(
         OwnPolicy(each.space_id, narrow_policy(each.policy, f"/policies/{number}/policy"))
         for number, each in enumerate(body.policies)
     )
     barred = (0, 0) if body.barred is None else _cells(body.barred)
     outcome = await submit(context, SetLimits(_subject(context), policies, barred), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
 def _cells(barred: BarredBody) -> tuple[int, int]:
     first = int(barred.starts_at.timestamp()) // CELL_SECONDS
     last = -(-int(barred.ends_at.timestamp()) // CELL_SECONDS)
     if not 0 <= first < last or barred.ends_at.year > LAST_YEAR:
-        raise Refusal(
+        raise ApiError(
             "invalid-body",
             errors=[("/barred/ends_at", "must be after starts_at and not too far in the future")],
         )
     return first, last
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/users/{user_id}/reset-password",
     "Give a user a one-time password",
     {200: OneTimePasswordView},
@@ -275,8 +275,8 @@ async def reset_password(context: RequestContext, body: EmptyBody) -> web.Respon
     stored = found.password_hash if found is not None and not is_erased(found) else None
     for password in candidates:  # more than one only while the secret is being rotated
         if await services.passwords.verify(password, stored, context.remaining_seconds(), source):
-            return json_answer(OneTimePasswordView(subject, password), outcome.index)
-    raise Refusal("password-changed-since")
+            return json_response(OneTimePasswordView(subject, password), outcome.index)
+    raise ApiError("password-changed-since")
 
 
 def _one_time_password(key: bytes, context: RequestContext, subject: str, seed: str) -> str:

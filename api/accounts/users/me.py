@@ -22,7 +22,7 @@ from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
-from deskraft.api.booking.moves import step_view
+from deskraft.api.booking.moves import history_entry_view
 from deskraft.api.booking.passes.views import passes_of
 from deskraft.api.booking.series.routes import record_view
 from deskraft.api.booking.waitlist import waiting_view
@@ -32,8 +32,8 @@ from deskraft.api.core.endpoint import CURSOR
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view, group_names, policy_view, staff_of, status_at
 from deskraft.api.delivery.calendars.routes import feeds_of
@@ -66,10 +66,10 @@ UTC = "UTC"
 
 
 _PASSWORD_PROBLEMS = ("wrong-password", "too-many-attempts", "credentials-changed")
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/password",
     "Change my password",
     {204: None},
@@ -85,7 +85,7 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
     if user is not None:
         if body.new_password == body.old_password:
             reason = "must differ from the current password"
-            raise Refusal("weak-password", f"The password {reason}.", errors=[("/new_password", reason)])
+            raise ApiError("weak-password", f"The password {reason}.", errors=[("/new_password", reason)])
         passwords, source = context.services.passwords, Source(True, user.id)
         words = names_here(context, context.services.replica.state)
         await passwords.refuse_weak(
@@ -94,10 +94,10 @@ async def change_password(context: RequestContext, body: ChangePasswordBody) -> 
         new_hash = await passwords.hash(body.new_password, context.remaining_seconds(), source)
     verified_hash = user.password_hash if user is not None else ""
     outcome = await submit(context, ChangePassword(verified_hash, new_hash), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/me",
     "Erase my account",
     {204: None},
@@ -110,10 +110,10 @@ async def erase(context: RequestContext, body: EraseBody) -> web.Response:
     """Cancels the user's bookings and deletes their personal data. It cannot be undone."""
     user = await _verified(context, body.password, or_fresh=True)
     outcome = await submit(context, EraseAccount(user.password_hash if user is not None else ""), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/auth/logout-everywhere",
     "End all my sessions",
     {204: None},
@@ -125,10 +125,10 @@ async def erase(context: RequestContext, body: EraseBody) -> web.Response:
 async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Response:
     """Includes the current one."""
     outcome = await submit(context, EndSessions(""), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/me/sessions/{session_id}",
     "End one of my sessions",
     {204: None},
@@ -138,18 +138,18 @@ async def log_out_everywhere(context: RequestContext, body: EmptyBody) -> web.Re
 async def end_session(context: RequestContext, _: None) -> web.Response:
     session_id = path_id(context, "session_id", "session-not-found")
     outcome = await submit(context, EndSessions(session_id), EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get("/api/v1/me/sessions", "List my sessions", {200: SessionsView}, with_one_time_password=True)
+@ROUTES.get("/api/v1/me/sessions", "List my sessions", {200: SessionsView}, with_one_time_password=True)
 async def sessions(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    return json_answer(SessionsView(_sessions(context, state, user)), context.index)
+    return json_response(SessionsView(_sessions(context, state, user)), context.index)
 
 
-@CALLS.get("/api/v1/me/export", "Export my data", {200: ExportView}, query=(CURSOR,))
+@ROUTES.get("/api/v1/me/export", "Export my data", {200: ExportView}, query=(CURSOR,))
 async def export(context: RequestContext, _: None) -> web.Response:
     """Everything that the cluster stores about the user.
 
@@ -175,8 +175,8 @@ async def export(context: RequestContext, _: None) -> web.Response:
             state = context.services.replica.state  # an installed snapshot may have replaced it
             context.user_of(state, identity)
         bookings.append(pre_encoded(booking_view(booking, state, status_at(booking, now_ms), user.id)))
-        if steps := state.bookings.steps_of(booking):
-            histories[booking.id] = [step_view(step, state) for step in steps]
+        if steps := state.bookings.history_of(booking):
+            histories[booking.id] = [history_entry_view(step, state) for step in steps]
     meetings = [
         pre_encoded(booking_view(each, state, status_at(each, now_ms), user.id))
         async for each in paced(attended_by(state, user.id, declined=True), 20)
@@ -217,7 +217,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
         passes=None if "cursor" in context.query else passes_of(state, user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]
-    return json_answer(view, context.index, extra=extra)
+    return json_response(view, context.index, extra=extra)
 
 
 def identities_of(state: State, user_id: str) -> list[IdentityView]:
@@ -261,8 +261,8 @@ async def _series(replica: Replica, user: User, bookings: Sequence[Booking]) -> 
 
 def profile_view(state: State, user: User) -> ProfileView:
     """A user without anything secret."""
-    standing = state.accounts.standings.get(user.id)
-    blocked_at_ms = standing.blocked_at_ms if standing is not None else 0
+    account_status = state.accounts.statuses.get(user.id)
+    blocked_at_ms = account_status.blocked_at_ms if account_status is not None else 0
     return ProfileView(
         id=user.id,
         login=user.login,
@@ -270,7 +270,7 @@ def profile_view(state: State, user: User) -> ProfileView:
         role=user.role,
         created_at=instant_of_ms(user.created_at_ms),
         blocked_at=instant_of_ms(blocked_at_ms) if blocked_at_ms else None,
-        password_change_needed=standing is not None and standing.must_change,
+        password_change_needed=account_status is not None and account_status.must_change,
         sessions=len(state.accounts.sessions_by_user.get(user.id, ())),
         staff_of=staff_of(state, user.id),
         groups=group_names(state, state.accounts.groups_of(user.id)),
@@ -323,7 +323,7 @@ async def _verified(context: RequestContext, password: str, *, or_fresh: bool = 
 
 
 async def confirm_identity(context: RequestContext, password: str, *, or_fresh: bool) -> User:
-    """The user, who has shown the password; with `or_fresh` a recent single sign-on will do. After a read of the state. Raises `Refusal`."""
+    """The user, who has shown the password; with `or_fresh` a recent single sign-on will do. After a read of the state. Raises `ApiError`."""
     services, identity = context.services, context.identity()
     state = services.replica.state
     user = context.user_of(state, identity)
@@ -333,7 +333,7 @@ async def confirm_identity(context: RequestContext, password: str, *, or_fresh: 
             or state.accounts.sessions[identity.session_id].created_at_ms
         )
         if services.replica.now_ms() - at_ms > FRESH_LOGIN_MS:
-            raise Refusal("fresh-login-needed")
+            raise ApiError("fresh-login-needed")
         return user
     with await services.throttle.confirmation(identity.session_id, context.remaining_seconds()) as attempt:
         if not await services.passwords.verify(
@@ -341,6 +341,6 @@ async def confirm_identity(context: RequestContext, password: str, *, or_fresh: 
         ):
             attempt.failed()
             context.note_failure("confirmation-failed", user.id, "wrong-password")
-            raise Refusal("wrong-password")
+            raise ApiError("wrong-password")
         attempt.succeeded()
     return user

@@ -10,7 +10,7 @@ from msgspec import Meta
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, Name
 from deskraft.api.core.people import tidy_name
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
 from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
 from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_GUEST_CHARS
@@ -43,26 +43,26 @@ class AttendeesBody(Body, frozen=True, omit_defaults=True):
 def invitations_of(
     context: RequestContext, bodies: Sequence[AttendeeBody], language: Literal["en", "ru"], organiser_id: str
 ) -> Invitations:
-    """The attendees as a command takes them. Raises `Refusal` with every mistake."""
+    """The attendees as a command takes them. Raises `ApiError` with every mistake."""
     invitees: list[Invitee] = []
     errors: list[tuple[str, str]] = []
     seen: set[tuple[str, str, str]] = set()
     for number, body in enumerate(bodies):
         invitee = Invitee(body.user_id or "", tidy_name(body.name or ""), (body.email or "").strip())
         key = invitee.user_id, invitee.email.lower(), "" if invitee.email else invitee.name
-        mistake = _mistake(invitee, organiser_id) or (("", "is listed twice") if key in seen else None)
-        if mistake is not None:
-            errors.append((f"/attendees/{number}{mistake[0]}", mistake[1]))
+        error = _validation_error(invitee, organiser_id) or (("", "is listed twice") if key in seen else None)
+        if error is not None:
+            errors.append((f"/attendees/{number}{error[0]}", error[1]))
         seen.add(key)
         invitees.append(invitee)
     if errors:
-        raise Refusal("invalid-body", errors=errors)
+        raise ApiError("invalid-body", errors=errors)
     mails = any(each.email for each in invitees)
     network = context.services.throttle.name_of_client(context.client.address) if mails else ""
     return Invitations(tuple(invitees), language, network)
 
 
-def _mistake(invitee: Invitee, organiser_id: str) -> tuple[str, str] | None:
+def _validation_error(invitee: Invitee, organiser_id: str) -> tuple[str, str] | None:
     if invitee.user_id:
         if invitee.name or invitee.email:
             return "/user_id", "cannot be combined with name or email"

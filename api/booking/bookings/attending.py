@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
-from deskraft.api.core.problems import parameter_refusal
+from deskraft.api.core.problems import parameter_error
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.state import State
 
@@ -35,12 +35,12 @@ async def merged_page(
     limit: int,
     cursor: str | None,
 ) -> Page:
-    """One page of both lists, newest first. `own_page` takes a limit and a cursor. Raises `Refusal`."""
+    """One page of both lists, newest first. `own_page` takes a limit and a cursor. Raises `ApiError`."""
     own_cursor, _, last_meeting = (cursor or "").partition(SEPARATOR)
     if last_meeting:
         created, _, booking_id = last_meeting.partition(SEPARATOR)
         if not (created.isascii() and created.isdigit() and len(created) <= 16):
-            raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
+            raise parameter_error("cursor", "is not a cursor returned by this endpoint")
         meetings = [each for each in meetings if _age(each) < (int(created), booking_id)]
     own, own_next = ([], None) if own_cursor == _OWN_END else await own_page(limit, own_cursor or None)
     newest = sorted(own + meetings[:limit], key=_age, reverse=True)[:limit]

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from operator import itemgetter
 from typing import Generic, TypeVar
 
-from deskraft.api.core.problems import parameter_refusal
+from deskraft.api.core.problems import parameter_error
 from deskraft.node.archive.reader import Wanted
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import Row, booking_of, series_of
@@ -44,7 +44,7 @@ class Listing(Generic[T]):
         return self.positions.pinned.get(self.ids[at], at + self.positions.archived(self.user_id))
 
     def _before(self, cursor: str | None) -> tuple[int, int]:
-        """The position below which a page begins, and how many of `ids` are below it. Raises `Refusal`."""
+        """The position below which a page begins, and how many of `ids` are below it. Raises `ApiError`."""
         ids = self.ids
         total = len(ids) + self.positions.archived(self.user_id)
         if cursor is None:
@@ -58,7 +58,7 @@ class Listing(Generic[T]):
                 return position, at
             if item_id in ids:
                 return self._position(at := ids.index(item_id)), at
-        raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
+        raise parameter_error("cursor", "is not a cursor returned by this endpoint")
 
     async def page(
         self,
@@ -70,7 +70,7 @@ class Listing(Generic[T]):
     ) -> tuple[list[T], str | None]:
         """Up to `limit` that fit, and the next cursor. A filter that finds little among `max_scanned` gives a short page and a cursor.
 
-        `wanted` covers at least the archived ones that fit; None: there are none. Raises `Refusal` or UnavailableError.
+        `wanted` covers at least the archived ones that fit; None: there are none. Raises `ApiError` or UnavailableError.
         """
         before, begin = self._before(cursor)
         ids, held = self.ids, self.held

@@ -22,7 +22,7 @@ from deskraft.api.core.local_time import (
     grid_for,
     parse_date,
 )
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -60,7 +60,7 @@ def parse_time(text: str) -> time | None:
 
 
 def parse_local_time(day_text: str, at_text: str, pointer: str = "") -> tuple[date, time]:
-    """A local date and time. Raises `Refusal` with pointers below `pointer`."""
+    """A local date and time. Raises `ApiError` with pointers below `pointer`."""
     day, at = parse_date(day_text), parse_time(at_text)
     errors = []
     if day is None:
@@ -70,7 +70,7 @@ def parse_local_time(day_text: str, at_text: str, pointer: str = "") -> tuple[da
     if at is None:
         errors.append((f"{pointer}/time", "must be a local time such as 10:00, without an offset"))
     if day is None or at is None:
-        raise Refusal("invalid-body", errors=errors)
+        raise ApiError("invalid-body", errors=errors)
     return day, at
 
 
@@ -81,38 +81,38 @@ class StartTime(NamedTuple):
     pointer: str  # of the object in the body that names it
 
     def cell_in(self, space: Space) -> int:
-        """The first cell. Raises `Refusal` for a local time that is skipped, repeated or off the grid."""
+        """The first cell. Raises `ApiError` for a local time that is skipped, repeated or off the grid."""
         if isinstance(self.value, int):
             return self.value
         try:
             return cell_of_local(space, *self.value)
-        except Refusal as refusal:
+        except ApiError as refusal:
             raise _with_error_pointer(refusal, self.pointer) from None
 
 
 def parse_start(starts_at: datetime | None, day: str | None, at: str | None, pointer: str = "") -> StartTime:
-    """The start that a body names. Raises `Refusal` for errors that do not depend on the space."""
+    """The start that a body names. Raises `ApiError` for errors that do not depend on the space."""
     if starts_at is not None:
         if day is not None or at is not None:
-            raise Refusal(
+            raise ApiError(
                 "invalid-body", errors=[(f"{pointer}/starts_at", "cannot be combined with `date` and `time`")]
             )
         try:
             return StartTime(cell_of_instant(starts_at), pointer)
-        except Refusal as refusal:
+        except ApiError as refusal:
             raise _with_error_pointer(refusal, pointer) from None
     if day is None or at is None:
-        raise Refusal(
+        raise ApiError(
             "invalid-body",
             errors=[(f"{pointer}/starts_at", "either `starts_at`, or `date` and `time`, is required")],
         )
     return StartTime(parse_local_time(day, at, pointer), pointer)
 
 
-def _with_error_pointer(refusal: Refusal, pointer: str) -> Refusal:
+def _with_error_pointer(refusal: ApiError, pointer: str) -> ApiError:
     """The same error, with `pointer` before each of its pointers."""
     errors = [(pointer + field, detail) for field, detail in refusal.errors]
-    return Refusal(refusal.code, refusal.detail, errors=errors, members=refusal.members)
+    return ApiError(refusal.code, refusal.detail, errors=errors, extra_fields=refusal.extra_fields)
 
 
 def booking_command(

@@ -15,7 +15,7 @@ from typing import Any
 from aiohttp import web
 
 from deskraft.api.auth.booking_lookup import visible_booking
-from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.attendees import invitations_of
 from deskraft.api.booking.bookings.attending import SEPARATOR, Page, attended_by, merged_page
@@ -39,8 +39,8 @@ from deskraft.api.core.endpoint import (
 )
 from deskraft.api.core.local_time import cell_of_instant, zone_of
 from deskraft.api.core.paging import next_link
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import raw_json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import raw_json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_etag, etag, status_at
 from deskraft.node.archive.reader import ANY_TIME, Wanted
@@ -100,14 +100,14 @@ ROLE = choice(
     "role", ("owner", "attendee"), "Only my own bookings, or only the meetings that I am invited to."
 )
 PAGE_PARAMETERS = (WHEN, STATUS, SPACE, FROM, TO, LIMIT, CURSOR)
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def check_participants(context: RequestContext, body: ForWhomBody) -> Invitations | None:
-    """Check for whom a booking is, and return the invitations of its attendees. Raises `Refusal`."""
+    """Check for whom a booking is, and return the invitations of its attendees. Raises `ApiError`."""
     guest = _guest_name(body)
     if guest and body.user_id is not None:
-        raise Refusal("invalid-body", errors=[("/guest", "cannot be combined with `user_id`")])
+        raise ApiError("invalid-body", errors=[("/guest", "cannot be combined with `user_id`")])
     if not body.attendees:
         return None
     organiser_id = "" if guest else body.user_id or context.identity().user_id
@@ -130,18 +130,20 @@ def _guest_name(body: ForWhomBody) -> str:
 
 
 def created_response(context: RequestContext, outcome: Outcome) -> web.Response:
-    """201 with the new booking. Raises `Refusal` if the command was rejected."""
+    """201 with the new booking. Raises `ApiError` if the command was rejected."""
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     assert isinstance(outcome.result, Booking)
     location = ("Location", BOOKING_PATH + outcome.result.id)
-    return booking_answer(context, outcome, status=201, extra=(location,))
+    return booking_response(context, outcome, status=201, extra=(location,))
 
 
-async def give_back(context: RequestContext, body: Body, booking_id: str, reason: str = "") -> web.Response:
+async def cancel_booking(
+    context: RequestContext, body: Body, booking_id: str, reason: str = ""
+) -> web.Response:
     """Cancel a booking."""
     if not booking_id.isascii() or len(booking_id) > 64:
-        raise Refusal("booking-not-found")  # no id of ours; the log need not see it
+        raise ApiError("booking-not-found")  # no id of ours; the log need not see it
     identity = context.identity()
     outcome = await context.execute(
         CancelBooking(booking_id, reason, context.if_match() or ""),
@@ -151,13 +153,13 @@ async def give_back(context: RequestContext, body: Body, booking_id: str, reason
         session_id=identity.session_id,
     )
     if outcome.code == "booking-changed":
-        raise Refusal("revision-changed", "The booking was changed by another request.")
+        raise ApiError("revision-changed", "The booking was changed by another request.")
     if not outcome.ok:
-        raise refusal_of(context, outcome)
-    return booking_answer(context, outcome)
+        raise error_of(context, outcome)
+    return booking_response(context, outcome)
 
 
-def booking_answer(
+def booking_response(
     context: RequestContext, outcome: Outcome, *, status: int = 200, extra: tuple[tuple[str, str], ...] = ()
 ) -> web.Response:
     """The booking that a command has made or changed."""
@@ -167,10 +169,10 @@ def booking_answer(
     # The status of the record, not of this moment: a repeated request gets its first answer, completed or not.
     reader_id = context.identity().user_id
     text = services.booking_texts.text(booking, services.replica.state, booking.status, reader_id)
-    return raw_json_answer(text, outcome.index, status=status, extra=(etag(booking.revision), *extra))
+    return raw_json_response(text, outcome.index, status=status, extra=(etag(booking.revision), *extra))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings",
     "Book a seat",
     {201: BookingView},
@@ -200,7 +202,7 @@ async def create(context: RequestContext, body: BookingBody) -> web.Response:
     return created_response(context, outcome)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/cancel",
     "Cancel a booking",
     {200: BookingView},
@@ -212,10 +214,10 @@ async def create(context: RequestContext, body: BookingBody) -> web.Response:
 )
 async def cancel(context: RequestContext, body: ReasonBody) -> web.Response:
     """The seat is free at once. Cancelling again returns the same booking."""
-    return await give_back(context, body, context.request.match_info["booking_id"], body.reason)
+    return await cancel_booking(context, body, context.request.match_info["booking_id"], body.reason)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/note",
     "Change the note on a booking",
     {200: BookingView},
@@ -226,10 +228,10 @@ async def cancel(context: RequestContext, body: ReasonBody) -> web.Response:
 async def write_note(context: RequestContext, body: NoteBody) -> web.Response:
     booking_id = path_id(context, "booking_id", "booking-not-found")
     outcome = await submit(context, WriteNote(booking_id, body.note, body.subject), body)
-    return booking_answer(context, outcome)
+    return booking_response(context, outcome)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/bookings/{booking_id}", "Get a booking", {200: BookingView}, problems=("booking-not-found",)
 )
 async def get(context: RequestContext, _: None) -> web.Response:
@@ -243,10 +245,10 @@ async def get(context: RequestContext, _: None) -> web.Response:
     services = context.services
     status = status_at(booking, services.replica.now_ms())
     text = services.booking_texts.text(booking, state, status, user.id)
-    return raw_json_answer(text, context.index, extra=(booking_etag(booking, state, status, user.id),))
+    return raw_json_response(text, context.index, extra=(booking_etag(booking, state, status, user.id),))
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/bookings",
     "List my bookings, newest first",
     {200: BookingsView},
@@ -261,7 +263,7 @@ async def page_of_bookings(context: RequestContext, _: None) -> web.Response:
     user_id = context.user_of(state, identity).id
     owner_id = context.query.get("user_id", user_id)
     if owner_id != user_id and owner_id not in state.accounts.represents.get(user_id, ()):
-        raise Refusal("forbidden", "This person does not let you book for them.")
+        raise ApiError("forbidden", "This person does not let you book for them.")
     return await page_of(context, state, owner_id)
 
 
@@ -272,14 +274,14 @@ async def page_of(context: RequestContext, state: State, user_id: str) -> web.Re
     changed_index = max(state.changes.of(user_id), state.changes.of(SPACES))
     now_ms = services.replica.now_ms()
     attends = user_id in state.meetings.by_member  # other people's changes reach such a list
-    content = None if attends else services.kept_answers.get(name, changed_index, now_ms)
+    content = None if attends else services.response_cache.get(name, changed_index, now_ms)
     if content is None:
         index = state.index
         content, until_ms = await _made_page(context, state, user_id, now_ms)
         if not attends and until_ms > now_ms:
-            services.kept_answers.keep(name, content, index, from_ms=now_ms, until_ms=until_ms)
+            services.response_cache.keep(name, content, index, from_ms=now_ms, until_ms=until_ms)
     extra = [("Link", content.link)] if content.link else []
-    return raw_json_answer(content, context.index, extra=extra)
+    return raw_json_response(content, context.index, extra=extra)
 
 
 async def _made_page(context: RequestContext, state: State, user_id: str, now_ms: int) -> tuple[Content, int]:

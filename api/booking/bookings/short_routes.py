@@ -20,9 +20,9 @@ from deskraft.api.booking.bookings.routes import (
     FOR_OTHERS_PROBLEMS,
     PAGE_PARAMETERS,
     ROLE,
+    cancel_booking,
     check_participants,
     created_response,
-    give_back,
     page_of_bookings,
     with_details,
 )
@@ -30,7 +30,7 @@ from deskraft.api.booking.bookings.schemas import BookBody, CancelBody
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import cell_of_local
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
@@ -44,10 +44,10 @@ from deskraft.wire.bookings import BookingsView, BookingView
 
 MAX_SEATS_SEARCHED = 2_000  # of all spaces; with more, a seat is found by name only in a space that is given
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/book",
     "Book a seat by local date and time",
     {201: BookingView},
@@ -90,14 +90,14 @@ async def book(context: RequestContext, body: BookBody) -> web.Response:
 
 
 def _parse_date_and_time(body: BookBody) -> tuple[date, time]:
-    """The local date and time; midnight for a part of the day. Raises `Refusal` for errors that do not depend on the space."""
+    """The local date and time; midnight for a part of the day. Raises `ApiError` for errors that do not depend on the space."""
     if body.part is None:
         if body.time is None:
-            raise Refusal("invalid-body", errors=[("/time", "either `time` or `part` is required")])
+            raise ApiError("invalid-body", errors=[("/time", "either `time` or `part` is required")])
         return parse_local_time(body.date, body.time)
     for name in ("time", "slots"):
         if name in body.sent:
-            raise Refusal("invalid-body", errors=[(f"/{name}", "cannot be combined with `part`")])
+            raise ApiError("invalid-body", errors=[(f"/{name}", "cannot be combined with `part`")])
     return parse_local_time(body.date, "00:00")
 
 
@@ -108,7 +108,7 @@ def _may_book_running_slot(state: State, space: Space, body: BookBody, actor_id:
     return body.here
 
 
-@CALLS.post(
+@ROUTES.post(
     "/cancel",
     "Cancel a booking",
     {200: BookingView},
@@ -119,14 +119,16 @@ def _may_book_running_slot(state: State, space: Space, body: BookBody, actor_id:
 )
 async def cancel(context: RequestContext, body: CancelBody) -> web.Response:
     """The same as `POST /api/v1/bookings/{booking_id}/cancel`, with the id in the body."""
-    return await give_back(context, body, body.booking_id)
+    return await cancel_booking(context, body, body.booking_id)
 
 
 def _seat_of(state: State, space: Space, typed: str, user_id: str) -> str:
-    """The id of the seat that the text means; the text itself if there is none. Raises `Refusal` if there are several."""
+    """The id of the seat that the text means; the text itself if there is none. Raises `ApiError` if there are several."""
     matches = _seats(state, space, typed, user_id)
     if len(matches) > 1:
-        raise Refusal("invalid-body", errors=[("/seat", f"matches several seats: {', '.join(matches[:10])}")])
+        raise ApiError(
+            "invalid-body", errors=[("/seat", f"matches several seats: {', '.join(matches[:10])}")]
+        )
     return matches[0] if matches else typed
 
 
@@ -147,12 +149,12 @@ def _space_of(state: State, body: BookBody, user_id: str) -> Space | None:
         having = [each for each in spaces if _seats(state, each, body.seat, user_id)]
     if len(having) > 1:
         names = ", ".join(space.id for space in having[:10])
-        raise Refusal(
+        raise ApiError(
             "space-needed", f"More than one space has this seat: {names}.", errors=[("/space", "is missing")]
         )
     return having[0] if having else None
 
 
-CALLS.get("/history", "List my bookings, newest first", {200: BookingsView}, query=(*PAGE_PARAMETERS, ROLE))(
+ROUTES.get("/history", "List my bookings, newest first", {200: BookingsView}, query=(*PAGE_PARAMETERS, ROLE))(
     page_of_bookings
 )

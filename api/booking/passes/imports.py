@@ -6,12 +6,12 @@ from contextlib import suppress
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import refusal_of, require_admin
+from deskraft.api.auth.handlers import error_of, require_admin
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.passes.amounts import lot_of, stored_amount
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.errors import shortened
@@ -30,10 +30,10 @@ from deskraft.statemachine.state import State
 from deskraft.wire.names import NameIndex
 from deskraft.wire.tables import ImportView, RowView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/passes/import",
     "Import balances of passes",
     {200: ImportView},
@@ -52,16 +52,18 @@ async def import_balances(context: RequestContext, body: BalancesBody) -> web.Re
     except TableRefusedError as refusal:
         if not dry_run:
             raise
-        return json_answer(ImportView(True, 0, 0, 0, 0, 0, 0, refusal.lines, refusal.reading), context.index)
+        return json_response(
+            ImportView(True, 0, 0, 0, 0, 0, 0, refusal.lines, refusal.reading), context.index
+        )
     state = context.services.replica.state
     items, ledger = _plan(state, rows)
     if dry_run:
-        actions = _judge(state, ApplyContext(0, context.services.replica.now_ms()), actor.id, items)
-        return json_answer(ledger.preview(table, summary(actions), actions), context.index)
+        actions = _check(state, ApplyContext(0, context.services.replica.now_ms()), actor.id, items)
+        return json_response(ledger.preview(table, summary(actions), actions), context.index)
     if ledger.errors:
         raise TableRefusedError(ledger.errors, table.reading())
     if not items:
-        return json_answer(ledger.report(table, Imported(0, 0, 0)), context.index)
+        return json_response(ledger.report(table, Imported(0, 0, 0)), context.index)
     outcome = await context.execute(
         AdjustPasses(tuple(items)),
         scope=actor.id,
@@ -70,13 +72,13 @@ async def import_balances(context: RequestContext, body: BalancesBody) -> web.Re
         session_id=context.identity().session_id,
     )
     if not isinstance(outcome.result, Imported):
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     if outcome.result.refused:
         raise TableRefusedError(ledger.refusals(outcome.result), table.reading())
-    return json_answer(ledger.report(table, outcome.result), outcome.index)
+    return json_response(ledger.report(table, outcome.result), outcome.index)
 
 
-def _judge(state: State, context: ApplyContext, actor_id: str, items: list[Adjustment]) -> list[str]:
+def _check(state: State, context: ApplyContext, actor_id: str, items: list[Adjustment]) -> list[str]:
     trial = Transaction(state, context)
     results = [adjust(state, context, trial, actor_id, item) or UNCHANGED for item in items]
     return [each if isinstance(each, str) else ADDED if each.amount > 0 else CHANGED for each in results]
@@ -123,7 +125,7 @@ def _holder(state: State, groups: NameIndex, row: Row) -> tuple[str, str]:
         return "", group_id
     try:
         user = state.user_by_login_key(canonical_login(login)[1])
-    except Refusal:
+    except ApiError:
         user = None
     if user is None:
         raise row.error("login", "unknown-holder", f"no user has the login {shortened(login)}")

@@ -22,11 +22,11 @@ from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter, 
 from deskraft.api.core.local_time import cell_of_instant, parse_date
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.paging import cursor_position, next_link
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import seats_shown, staff_of
-from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.api.spaces.spaces.reader_limits import trial_place
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE
@@ -72,14 +72,14 @@ def _parse_start(text: str) -> int:
         instant = datetime.fromisoformat(text)
         if instant.tzinfo is not None:
             return cell_of_instant(instant)
-    except (ValueError, Refusal):
+    except (ValueError, ApiError):
         pass
-    raise parameter_refusal("starts_at", "must be the start of a slot, such as 2026-12-01T10:00:00Z")
+    raise parameter_error("starts_at", "must be the start of a slot, such as 2026-12-01T10:00:00Z")
 
 
 def _parse_slots(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) < 5 and 0 < int(text) <= MAX_BOOKING_SLOTS):
-        raise parameter_refusal("slots", f"must be a whole number from 1 to {MAX_BOOKING_SLOTS}")
+        raise parameter_error("slots", f"must be a whole number from 1 to {MAX_BOOKING_SLOTS}")
     return int(text)
 
 
@@ -100,19 +100,19 @@ _PLACE = (
     id_parameter("booking_id", "Price it as a move of this booking."),
 )
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/passes", "My passes", {200: PassesView}, query=(LIMIT, CURSOR))
+@ROUTES.get("/api/v1/me/passes", "My passes", {200: PassesView}, query=(LIMIT, CURSOR))
 async def mine(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
     view = passes_of(state, user.id, context.services.replica.now_ms(), *_page(context))
-    return _paged_answer(context, view)
+    return _paged_response(context, view)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/cost",
     "What a booking would cost in passes",
     {200: CostView},
@@ -126,39 +126,39 @@ async def cost(context: RequestContext, _: None) -> web.Response:
     actor = context.user_of(state, identity)
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     if space is None:
-        raise Refusal("not-found", "There is no such space.")
+        raise ApiError("not-found", "There is no such space.")
     seat_id, slots, user_id = query["seat_id"], query.get("slots", 1), query.get("user_id", actor.id)
     leaving = booking_for(state, actor.id, query["booking_id"]) if "booking_id" in query else None
     if "booking_id" in query and (
         leaving is None or leaving.status not in LIVE or leaving.space_id != space.id
     ):
-        raise Refusal("booking-not-found")
+        raise ApiError("booking-not-found")
     if leaving is not None:
         user_id = leaving.user_id
         slots = query.get("slots") or -(-(leaving.end_cell - leaving.start_cell) // space.slot_cells)
     if not any(seat.id == seat_id for seat in seats_shown(state, space, actor.id)):
-        raise Refusal("unknown-seat")
+        raise ApiError("unknown-seat")
     if slots * space.slot_cells > MAX_BOOKING_CELLS:
-        raise parameter_refusal("slots", "exceeds the maximum length of a booking")
+        raise parameter_error("slots", "exceeds the maximum length of a booking")
     if not (acts_for(state, actor, user_id) or acts_as_staff(state, actor, space.id)):
-        raise Refusal("forbidden")
+        raise ApiError("forbidden")
     if leaving is None and user_id not in state.accounts.users:
-        raise Refusal("user-not-found")
+        raise ApiError("user-not-found")
     want = replace(trial_place(state, space, query["starts_at"], slots), seat_id=seat_id)
     reading = ApplyContext(0, context.services.replica.now_ms())
     payer, trial = Payer(state, reading, actor.id, user_id, want, leaving), Transaction(state, reading)
     unit = payer.tariff.unit_of(seat_id)
     if unit is None:
-        return json_answer(CostView(None, 0, 0, affordable=True), context.index)
+        return json_response(CostView(None, 0, 0, affordable=True), context.index)
     balance = sum(each.balance for each in trial.usable(user_id, unit))
     shortfall = payer.try_to_pay(trial, seat_id)
     lines = (line for line in trial.lines if line.key.unit == unit and line.kind != "expired")
     amount = -sum(line.amount for line in lines) if shortfall is None else shortfall.needed
     view = CostView(unit, in_units(unit, amount), in_units(unit, balance), shortfall is None)
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/passes",
     "Grant passes",
     {201: LedgerLineView},
@@ -170,11 +170,11 @@ async def grant(context: RequestContext, body: GrantBody) -> web.Response:
     """For administrators and staff. With an `Idempotency-Key`, a repeated grant counts once."""
     item = _adjustment(context, body)
     if item.lot.amount <= 0:
-        raise Refusal("invalid-body", errors=[("/amount", "must be more than 0")])
+        raise ApiError("invalid-body", errors=[("/amount", "must be more than 0")])
     return await _adjust(context, body, item)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/passes/corrections",
     "Correct a balance",
     {201: LedgerLineView},
@@ -186,13 +186,13 @@ async def correct(context: RequestContext, body: GrantBody) -> web.Response:
     """It needs a `reason`. A negative `amount` is taken from the passes with that `expires_on`, or else earliest expiry first."""
     item = replace(_adjustment(context, body), kind="correct")
     if not item.lot.amount:
-        raise Refusal("invalid-body", errors=[("/amount", "must not be 0")])
+        raise ApiError("invalid-body", errors=[("/amount", "must not be 0")])
     if not item.reason:
-        raise Refusal("invalid-body", errors=[("/reason", "is missing")])
+        raise ApiError("invalid-body", errors=[("/reason", "is missing")])
     return await _adjust(context, body, item)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/passes",
     "Balances of passes",
     {200: BalancesView},
@@ -211,15 +211,19 @@ async def balances(context: RequestContext, _: None) -> web.Response:
     else:
         accounts = [every[key] for unit in UNITS if (key := AccountKey(*holder, unit)) in every]
     if wants_table(context):
-        return await table_answer(context, "passes", BALANCE_COLUMNS, _balance_rows(state, accounts, now_ms))
+        return await table_response(
+            context, "passes", BALANCE_COLUMNS, _balance_rows(state, accounts, now_ms)
+        )
     limit, after = _page(context)
     page = list(islice((each for each in accounts if each.number > after), limit + 1))
     cursor = str(page[limit - 1].number) if len(page) > limit and holder is None else None
     shown = page[:limit] if holder is None else accounts
-    return _paged_answer(context, BalancesView([balance_view(state, each, now_ms) for each in shown], cursor))
+    return _paged_response(
+        context, BalancesView([balance_view(state, each, now_ms) for each in shown], cursor)
+    )
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/passes/ledger",
     "The ledger of passes",
     {200: LedgerView},
@@ -234,20 +238,20 @@ async def ledger(context: RequestContext, _: None) -> web.Response:
     numbers = every if holder is None else state.passes.lines_of.get(holder, {})
     if wants_table(context):
         rows = (_ledger_row(state, line) for number in list(numbers) if (line := every.get(number)))
-        return await table_answer(context, "passes-ledger", LEDGER_COLUMNS, rows)
-    return _paged_answer(context, LedgerView(*ledger_page(state, reversed(numbers), *_page(context))))
+        return await table_response(context, "passes-ledger", LEDGER_COLUMNS, rows)
+    return _paged_response(context, LedgerView(*ledger_page(state, reversed(numbers), *_page(context))))
 
 
 def _adjustment(context: RequestContext, body: GrantBody) -> Adjustment:
     if (body.user_id is None) == (body.group_id is None):
-        raise Refusal("invalid-body", errors=[("/user_id", "give exactly one of `user_id` and `group_id`")])
+        raise ApiError("invalid-body", errors=[("/user_id", "give exactly one of `user_id` and `group_id`")])
     try:
         amount = stored_amount(body.unit, body.amount)
     except ValueError as error:
-        raise Refusal("invalid-body", errors=[("/amount", str(error))]) from None
+        raise ApiError("invalid-body", errors=[("/amount", str(error))]) from None
     expires_on = None if body.expires_on is None else parse_date(body.expires_on)
     if body.expires_on is not None and expires_on is None:
-        raise Refusal("invalid-body", errors=[("/expires_on", "must be a date such as 2026-12-01")])
+        raise ApiError("invalid-body", errors=[("/expires_on", "must be a date such as 2026-12-01")])
     key = AccountKey(body.user_id or "", body.group_id or "", body.unit)
     return Adjustment(
         "grant", key, lot_of(context.services.replica.state, amount, expires_on), body.reason.strip()
@@ -258,7 +262,7 @@ async def _adjust(context: RequestContext, body: GrantBody, item: Adjustment) ->
     outcome = await submit(context, AdjustPasses((item,)), body)
     assert isinstance(outcome.result, Adjusted)
     line = replace(outcome.result.line, reason=item.reason)
-    return json_answer(line_view(context.services.replica.state, line), outcome.index, status=201)
+    return json_response(line_view(context.services.replica.state, line), outcome.index, status=201)
 
 
 async def _state_for_staff(context: RequestContext) -> State:
@@ -266,14 +270,14 @@ async def _state_for_staff(context: RequestContext) -> State:
     state = await context.read_state()
     user = context.user_of(state, identity)
     if user.role != "admin" and not staff_of(state, user.id):
-        raise Refusal("forbidden", "Only staff and administrators may do this.")
+        raise ApiError("forbidden", "Only staff and administrators may do this.")
     return state
 
 
 def _holder(context: RequestContext) -> tuple[str, str] | None:
     holder = context.query.get("user_id", ""), context.query.get("group_id", "")
     if all(holder):
-        raise parameter_refusal("group_id", "cannot be combined with `user_id`")
+        raise parameter_error("group_id", "cannot be combined with `user_id`")
     return holder if any(holder) else None
 
 
@@ -281,9 +285,9 @@ def _page(context: RequestContext) -> tuple[int, int]:
     return context.query.get("limit", DEFAULT_LIMIT), cursor_position(context.query.get("cursor"))
 
 
-def _paged_answer(context: RequestContext, view: PassesView | BalancesView | LedgerView) -> web.Response:
+def _paged_response(context: RequestContext, view: PassesView | BalancesView | LedgerView) -> web.Response:
     link = [("Link", next_link(context, view.next))] if view.next else []
-    return json_answer(view, context.index, extra=link)
+    return json_response(view, context.index, extra=link)
 
 
 def _balance_rows(state: State, accounts: list[PassAccount], now_ms: int) -> Iterator[tuple[Any, ...]]:

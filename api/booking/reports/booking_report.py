@@ -11,10 +11,10 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.utilisation import KIND, MAX_REPORT_DAYS, span_of
 from deskraft.api.core.endpoint import SPACE, choice, day_parameter
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.node.booking_figures import LATER, LEADS, Figures, figures_of
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -23,10 +23,10 @@ from deskraft.wire.spaces import BookingFiguresView, BookingReportView
 BY = ("day", "seat", "zone", "group", "space", "lead")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/reports/bookings",
     "Report bookings, people, no-shows and lead times",
     {200: BookingReportView},
@@ -51,12 +51,12 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     query = context.query
     first, last, by = query["from"], query["to"], query.get("by", "day")
     if not 0 <= (last - first).days < MAX_REPORT_DAYS:
-        raise parameter_refusal("to", f"must be `from` or up to {MAX_REPORT_DAYS - 1} days later")
+        raise parameter_error("to", f"must be `from` or up to {MAX_REPORT_DAYS - 1} days later")
     space_id = query.get("space_id")
     if space_id is not None and space_id not in state.spaces.by_id:
-        raise Refusal("unknown-space")
+        raise ApiError("unknown-space")
     if space_id is None and by in ("seat", "zone"):
-        raise parameter_refusal(
+        raise parameter_error(
             "space_id", "is required for seats and zones, because their names are unique only within a space"
         )
     spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
@@ -84,8 +84,8 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
             if name != "fixed_days" or state.assignments.by_id
         )
         cells = ([getattr(row, name) for name in columns] for row in rows)
-        return await table_answer(context, f"bookings-{by}-{first}-{last}", columns, cells)
-    return json_answer(view, context.index)
+        return await table_response(context, f"bookings-{by}-{first}-{last}", columns, cells)
+    return json_response(view, context.index)
 
 
 def _names(state: State, spaces: list[Space], first: date, last: date, by: str) -> dict[str, str]:

@@ -17,10 +17,10 @@ from deskraft.api.booking.reports.utilisation_tally import HOURS, Count, Tally, 
 from deskraft.api.core.endpoint import Parameter, choice, day_parameter
 from deskraft.api.core.local_time import first_instant, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
-from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_answer, wants_table
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Span, minutes_by_group
 from deskraft.statemachine.record import CELL_SECONDS
@@ -33,16 +33,16 @@ MAX_REPORT_SEAT_DAYS = 1_000_000  # seats times days: some tenths of a second of
 
 KIND = choice("kind", ("desk", "room"), "Desks and rooms are never added up; `desk` when left out.")
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _parse_space(text: str) -> str:
     if not text:
-        raise parameter_refusal("space_id", "must not be empty")
+        raise parameter_error("space_id", "must not be empty")
     return text
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/reports/occupancy",
     "Report the occupancy of seats",
     {200: OccupancyView},
@@ -74,9 +74,9 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     by, rooms = query.get("by", "day"), query.get("kind") == "room"
     days = (last - first).days + 1
     if days < 1:
-        raise parameter_refusal("to", "must not be before `from`")
+        raise parameter_error("to", "must not be before `from`")
     if days > MAX_REPORT_DAYS:
-        raise parameter_refusal("to", f"must be at most {MAX_REPORT_DAYS} days after `from`")
+        raise parameter_error("to", f"must be at most {MAX_REPORT_DAYS} days after `from`")
     await require_admin(context)
     state, archive = context.services.replica.state, context.services.replica.archive
     context.index = context.services.replica.applied_index
@@ -84,7 +84,7 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     seat_days = days * sum(len(list(state.occupancy.seat_ids(space.id))) for space in spaces)
     if seat_days > MAX_REPORT_SEAT_DAYS:
         detail = f"The report covers {seat_days} seat-days; the limit is {MAX_REPORT_SEAT_DAYS}. Request fewer days or one space."
-        raise Refusal("report-too-large", detail, members={"limit": MAX_REPORT_SEAT_DAYS})
+        raise ApiError("report-too-large", detail, extra_fields={"limit": MAX_REPORT_SEAT_DAYS})
     with context.services.concurrency.report():
         hourly = by in ("hour", "weekday-hour")
         tallies = [
@@ -116,8 +116,10 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
     if wants_table(context):
         names = OccupancyRowView.__struct_fields__
         cells = ([getattr(row, name) for name in names] for row in view.rows)
-        return await table_answer(context, f"occupancy-{by}-{view.first_date}-{view.last_date}", names, cells)
-    return json_answer(view, context.index)
+        return await table_response(
+            context, f"occupancy-{by}-{view.first_date}-{view.last_date}", names, cells
+        )
+    return json_response(view, context.index)
 
 
 def span_of(space: Space, first: date, last: date, *, rooms: bool = False) -> Span:
@@ -141,13 +143,13 @@ async def _group_rows(
 def _chosen(state: State, space_id: str | None, by: str) -> list[Space]:
     if space_id is None:
         if by != "space":
-            raise parameter_refusal(
+            raise parameter_error(
                 "space_id", "is required unless `by` is `space`, because time zones differ between spaces"
             )
         return list(state.spaces.by_id.values())
     space = state.spaces.by_id.get(space_id)
     if space is None:
-        raise Refusal("unknown-space")
+        raise ApiError("unknown-space")
     return [space]
 
 

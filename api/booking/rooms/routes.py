@@ -7,15 +7,15 @@ from aiohttp import web
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.attendees import AttendeesBody, invitations_of
-from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_answer
+from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_response
 from deskraft.api.booking.people_search import matching_people
 from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import staff_of
 from deskraft.api.core.user_filters import SEARCH
 from deskraft.statemachine.accounts.choices.rules import is_shown
-from deskraft.statemachine.accounts.registration.rules import why_not
+from deskraft.statemachine.accounts.registration.rules import check_registration
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, SetAttendees
 from deskraft.statemachine.state import State
@@ -25,10 +25,10 @@ MAX_RECENT_BOOKINGS = 200  # of the caller, whose attendees they know
 
 _OVER = ("booking-not-found", "booking-cancelled", "booking-completed")
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/bookings/{booking_id}/attendees",
     "Change who is invited to a room booking",
     {200: BookingView},
@@ -43,10 +43,10 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
     own_id = context.identity().user_id
     organiser_id = own_id if booking is not None and booking.user_id == own_id else ""
     invitations = invitations_of(context, body.attendees, body.language, organiser_id)
-    return booking_answer(context, await submit(context, SetAttendees(booking_id, invitations), body))
+    return booking_response(context, await submit(context, SetAttendees(booking_id, invitations), body))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/{booking_id}/attendees/decline",
     "Decline an invitation to a meeting",
     {200: BookingView},
@@ -57,10 +57,10 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
 async def decline(context: RequestContext, body: EmptyBody) -> web.Response:
     """The meeting leaves the caller's bookings and calendar, and their place in the room is free."""
     booking_id = path_id(context, "booking_id", "booking-not-found")
-    return booking_answer(context, await submit(context, DeclineMeeting(booking_id), body))
+    return booking_response(context, await submit(context, DeclineMeeting(booking_id), body))
 
 
-@CALLS.get("/api/v1/invitees", "Find users to invite", {200: PeopleView}, query=(SEARCH,))
+@ROUTES.get("/api/v1/invitees", "Find users to invite", {200: PeopleView}, query=(SEARCH,))
 async def find_invitees(context: RequestContext, _: None) -> web.Response:
     """At most ten, of those whom the caller can already see.
 
@@ -71,14 +71,14 @@ async def find_invitees(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     reader = context.user_of(state, identity)
     is_staff = reader.role == "admin" or bool(staff_of(state, reader.id))
-    known, is_open = _acquaintances(state, reader.id), why_not(state, b"") is None
+    known, is_open = _acquaintances(state, reader.id), check_registration(state, b"") is None
 
     def may_find(user: User, is_exact: bool) -> bool:
         return user.id != reader.id and (
             is_staff or (is_exact and is_open) or user.id in known or is_shown(state, user.id, reader.id)
         )
 
-    return json_answer(await matching_people(context, state, may_find), context.index)
+    return json_response(await matching_people(context, state, may_find), context.index)
 
 
 def _acquaintances(state: State, user_id: str) -> set[str]:

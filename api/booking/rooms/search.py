@@ -6,21 +6,21 @@ from dataclasses import replace
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import refusal_of
+from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookable import FOR_WHAT, purpose_of, why_no_room
+from deskraft.api.booking.bookable import FOR_WHAT, check_room, purpose_of
 from deskraft.api.booking.moves import MOVE_PROBLEMS
 from deskraft.api.booking.suggestions import TIME
 from deskraft.api.core.endpoint import DATE, SPACE, Parameter
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import cell_of_local, instant_of_cell, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
-from deskraft.statemachine.booking.decision import Denial
+from deskraft.statemachine.booking.decision import Violation
 from deskraft.statemachine.limits import MAX_ROOM_CAPACITY
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
@@ -32,13 +32,13 @@ MAX_EXAMINED = 2_000  # rooms, of all spaces together
 ROOMS_A_TURN = 20
 USUAL_MINUTES = 60
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _number(name: str, description: str, most: int, default: int) -> Parameter:
     def parse(text: str) -> int:
         if not (text.isascii() and text.isdigit() and len(text) <= 4 and 1 <= int(text) <= most):
-            raise parameter_refusal(name, f"must be a whole number from 1 to {most}")
+            raise parameter_error(name, f"must be a whole number from 1 to {most}")
         return int(text)
 
     schema = {"type": "integer", "minimum": 1, "maximum": most, "default": default}
@@ -49,7 +49,7 @@ PEOPLE = _number("people", "How many it must hold, the organiser included.", MAX
 MINUTES = _number("minutes", "How long; rounded up to whole slots.", 24 * 60, USUAL_MINUTES)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/rooms",
     "Free rooms for a number of people",
     {200: RoomOffersView},
@@ -75,10 +75,10 @@ async def search(context: RequestContext, _: None) -> web.Response:
     query, now_ms = context.query, context.services.replica.now_ms()
     space_id = query.get("space_id")
     if space_id is not None and (space_id not in state.spaces.by_id or is_retired(state, space_id)):
-        raise Refusal("unknown-space")
+        raise ApiError("unknown-space")
     offers: list[RoomOfferView] = []
-    refusals: list[Refusal] = []
-    denials: list[Denial] = []
+    refusals: list[ApiError] = []
+    violations: list[Violation] = []
     async for room in paced(_large_enough(state, space_id, query.get("people", 1)), ROOMS_A_TURN):
         space = state.spaces.by_id.get(room.space_id)  # it may have changed meanwhile
         if space is None or room.seat_id not in state.spaces.labels_of(space):
@@ -87,7 +87,7 @@ async def search(context: RequestContext, _: None) -> web.Response:
             purpose = purpose_of(state, query, reader_id, space)
             start_cell = cell_of_local(space, query["date"], query["time"])
             wanted = wanted_in(query, state, space)
-        except Refusal as refusal:
+        except ApiError as refusal:
             refusals.append(refusal)
             continue
         if not wanted.has(state, space.id, room.seat_id) or is_hidden(
@@ -95,19 +95,19 @@ async def search(context: RequestContext, _: None) -> web.Response:
         ):
             continue
         slots = -(-query.get("minutes", USUAL_MINUTES) // space.slot_minutes)
-        denial = why_no_room(state, space, room.seat_id, start_cell, slots, purpose, now_ms)
-        if denial is not None:
-            denials.append(denial)
+        violation = check_room(state, space, room.seat_id, start_cell, slots, purpose, now_ms)
+        if violation is not None:
+            violations.append(violation)
             continue
         offers.append(_offer(space, room, start_cell, slots))
         if len(offers) == MAX_OFFERED:
             break
-    if refusals and not offers and not denials:
+    if refusals and not offers and not violations:
         raise refusals[0]
-    reasons = [each for each in denials if each[0] != "seat-taken"]
+    reasons = [each for each in violations if each[0] != "seat-taken"]
     if reasons and not offers and query.get("explain"):
-        raise refusal_of(context, Outcome(reasons[0][0], context.index, 0, reasons[0][1]))
-    return json_answer(RoomOffersView(offers), context.index)
+        raise error_of(context, Outcome(reasons[0][0], context.index, 0, reasons[0][1]))
+    return json_response(RoomOffersView(offers), context.index)
 
 
 def _large_enough(state: State, space_id: str | None, people: int) -> list[SeatDetails]:

@@ -20,7 +20,7 @@ from typing import NamedTuple
 from dateutil.rrule import DAILY, MO, MONTHLY, WEEKLY, rrule, weekday
 
 from deskraft.api.core.local_time import LAST_YEAR, cell_of_local, zone_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -53,12 +53,12 @@ class Occurrences(NamedTuple):
 
 
 def parse_rule(text: str) -> Rule:
-    """A rule from its text. Raises `Refusal` that says which part is not understood."""
+    """A rule from its text. Raises `ApiError` that says which part is not understood."""
     parts: dict[str, str] = {}
-    for piece in text.upper().removeprefix("RRULE:").split(";"):
-        name, _, value = piece.partition("=")
+    for chunk in text.upper().removeprefix("RRULE:").split(";"):
+        name, _, value = chunk.partition("=")
         if not value or name in parts:
-            raise _bad(f"{piece[:40]!r} is not a valid rule part, or is listed twice")
+            raise _bad(f"{chunk[:40]!r} is not a valid rule part, or is listed twice")
         parts[name] = value
     unknown = [name for name in parts if name not in _PARTS]
     if unknown:
@@ -156,7 +156,7 @@ def cell_on(space: Space, day: date, at: time) -> int | None:
     """The first cell that begins when the clocks show that day and time; None when they never do."""
     try:
         return cell_of_local(space, day, at)
-    except Refusal as refusal:
+    except ApiError as refusal:
         if refusal.code == "nonexistent-time":
             return None
         if refusal.code != "ambiguous-time":
@@ -182,5 +182,5 @@ def _number(text: str, name: str, most: int) -> int:
     return int(text)
 
 
-def _bad(detail: str) -> Refusal:
-    return Refusal("invalid-body", errors=[("/rrule", detail)])
+def _bad(detail: str) -> ApiError:
+    return ApiError("invalid-body", errors=[("/rrule", detail)])

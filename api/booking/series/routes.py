@@ -9,7 +9,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.auth.booking_lookup import find_bookings, visible_series
-from deskraft.api.auth.handlers import execute_resolved, limit_fields, path_id, refusal_of, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, limit_fields, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
 from deskraft.api.booking.bookings.attendees import Attendees, GuestLanguage, invitations_of
@@ -53,8 +53,8 @@ from deskraft.api.core.local_time import (
 )
 from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.paging import next_link
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view, etag, status_at, views_of
 from deskraft.api.core.uuid7 import uuid7
@@ -144,10 +144,10 @@ class DaysOffBody(ReasonBody, frozen=True, kw_only=True, omit_defaults=True):
     last: Annotated[LocalDate | None, Meta(description="The same as `first` when left out.")] = None
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/series",
     "Book a series",
     {201: PlannedView},
@@ -167,12 +167,12 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
     start_cell = local = None
     if body.starts_at is not None:
         if body.date is not None or body.time is not None:
-            raise Refusal(
+            raise ApiError(
                 "invalid-body", errors=[("/starts_at", "cannot be combined with `date` and `time`")]
             )
         start_cell = cell_of_instant(body.starts_at)
     elif body.date is None or body.time is None:
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[("/starts_at", "either `starts_at`, or `date` and `time`, is required")]
         )
     else:
@@ -190,10 +190,10 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
             return None
         found = occurrences(rule, space, *(local or _local(space, start_cell or 0)))
         if not found.cells:
-            raise Refusal("invalid-body", errors=[("/rrule", "matches no dates")])
+            raise ApiError("invalid-body", errors=[("/rrule", "matches no dates")])
         if len(body.attendees) > (most := MAX_INVITED_AT_ONCE // len(found.cells)):
             reason = f"must have at most {most} attendees in a series of {len(found.cells)} days"
-            raise Refusal("invalid-body", errors=[("/attendees", reason)])
+            raise ApiError("invalid-body", errors=[("/attendees", reason)])
         commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
         series_id = uuid7(context.services.replica.now_ms())
         return BookSeries(
@@ -208,7 +208,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
 
     outcome = await execute_resolved(context, body, build_command, "unknown-space")
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     planned = outcome.result
     assert isinstance(planned, SeriesResult)
     state = context.services.replica.state
@@ -228,7 +228,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
     ]
     view = PlannedView(planned.series_id, body.rrule, items, [each.isoformat() for each in found.passed_over])
     location = ("Location", SERIES_PATH + planned.series_id)
-    return json_answer(view, outcome.index, status=201, extra=(location,))
+    return json_response(view, outcome.index, status=201, extra=(location,))
 
 
 def _local(space: Space, cell: int) -> tuple[date, time]:
@@ -237,7 +237,7 @@ def _local(space: Space, cell: int) -> tuple[date, time]:
     return shown.date(), shown.time()
 
 
-@CALLS.get("/api/v1/series/{series_id}", "Get a series", {200: SeriesView}, problems=("series-not-found",))
+@ROUTES.get("/api/v1/series/{series_id}", "Get a series", {200: SeriesView}, problems=("series-not-found",))
 async def get(context: RequestContext, _: None) -> web.Response:
     """For its owner, their deputies and the space's staff."""
     identity = context.identity()
@@ -253,10 +253,10 @@ async def get(context: RequestContext, _: None) -> web.Response:
         (item.revision, item.status, item.timezone, item.seat_label, item.subject is None, item.check_in_by)
         for item in items
     ]
-    return json_answer(view, context.index, extra=(etag(series.revision, shown),))
+    return json_response(view, context.index, extra=(etag(series.revision, shown),))
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/series",
     "List my series, newest first",
     {200: SeriesPageView},
@@ -288,7 +288,7 @@ async def mine(context: RequestContext, _: None) -> web.Response:
     )
     items = [record_view(series) for series in found]
     extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_answer(SeriesPageView(items, cursor), context.index, extra=extra)
+    return json_response(SeriesPageView(items, cursor), context.index, extra=extra)
 
 
 def record_view(series: Series) -> SeriesRecordView:
@@ -302,7 +302,7 @@ def _is_past(state: State, series: Series, now_ms: int) -> bool:
     return all(each.status not in LIVE or each.end_cell * CELL_MS <= now_ms for each in bookings)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/series/{series_id}/cancel",
     "Cancel the rest of a series",
     {200: GivenUpView},
@@ -328,10 +328,10 @@ def _given_up(context: RequestContext, outcome: Outcome) -> web.Response:
         if each.booking is not None:
             view = booking_view(each.booking, state, each.booking.status, reader_id)
             (cancelled if each.code == "ok" else kept).append(view)
-    return json_answer(GivenUpView(cancelled, kept), outcome.index)
+    return json_response(GivenUpView(cancelled, kept), outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/series/{series_id}/move",
     "Move the rest of a series",
     {200: SeriesMovedView},
@@ -342,10 +342,10 @@ def _given_up(context: RequestContext, outcome: Outcome) -> web.Response:
 async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
     series_id = context.request.match_info["series_id"]
     if body.seat_id is None and body.time is None and body.slots is None:
-        raise Refusal("invalid-body", errors=[("", "contains no changes")])
+        raise ApiError("invalid-body", errors=[("", "contains no changes")])
     at = None if body.time is None else parse_time(body.time)
     if body.time is not None and at is None:
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[("/time", "must be a local time such as 10:00, without an offset")]
         )
 
@@ -354,7 +354,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         if series is None:
             return None
         if body.from_booking_id is not None and body.from_booking_id not in series.booking_ids:
-            raise Refusal("booking-not-found")
+            raise ApiError("booking-not-found")
         now_cell = context.services.replica.now_ms() // CELL_MS
         first_cell = now_cell + 1
         if first := state.bookings.by_id.get(body.from_booking_id or ""):  # an archived one has begun
@@ -362,19 +362,19 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         bookings = filter(None, map(state.bookings.by_id.get, series.booking_ids))
         left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
         if not left:
-            raise Refusal("booking-completed", "The series has no upcoming bookings.")
+            raise ApiError("booking-completed", "The series has no upcoming bookings.")
         return MoveSeries(series_id, tuple(_move_of(state, each, body, at) for each in left))
 
     try:
         outcome = await execute_resolved(context, body, build_command, "series-not-found")
-    except Refusal as refusal:
+    except ApiError as refusal:
         replica = context.services.replica
         if refusal.code != "series-not-found" or not replica.state.archive.mark.rows:
             raise
         await visible_series(replica, context.user_of(replica.state, context.identity()), series_id)
-        raise Refusal("booking-completed", "The series has no upcoming bookings.") from None
+        raise ApiError("booking-completed", "The series has no upcoming bookings.") from None
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     assert isinstance(outcome.result, BasketResult)
     state = context.services.replica.state
     reader_id = context.identity().user_id
@@ -388,7 +388,7 @@ async def move(context: RequestContext, body: MoveSeriesBody) -> web.Response:
         for each in outcome.result.items
         if each.booking is not None
     ]
-    return json_answer(SeriesMovedView(items), outcome.index)
+    return json_response(SeriesMovedView(items), outcome.index)
 
 
 def _move_of(state: State, booking: Booking, body: MoveSeriesBody, at: time | None) -> MoveBooking:
@@ -408,7 +408,7 @@ def _move_of(state: State, booking: Booking, body: MoveSeriesBody, at: time | No
     return MoveBooking(booking.revision, BookSeat(booking.id, space.id, seat_id, start_cell, slots, grid))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/bookings/cancel-days",
     "Cancel my bookings and waitlist entries on some days",
     {200: GivenUpView},
@@ -421,7 +421,7 @@ async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Respon
     if first is None or last is None or not first <= last < first + timedelta(MAX_DAYS_GIVEN_UP):
         name = "/first" if first is None else "/last"
         reason = f"must be a date such as 2026-12-01, and `last` no more than {MAX_DAYS_GIVEN_UP} days later"
-        raise Refusal("invalid-body", errors=[(name, reason)])
+        raise ApiError("invalid-body", errors=[(name, reason)])
 
     def build_command(state: State) -> GiveUpDays:
         ranges = tuple(
@@ -436,5 +436,5 @@ async def give_up_days(context: RequestContext, body: DaysOffBody) -> web.Respon
 
     outcome = await execute_resolved(context, body, build_command, "unknown-space")
     if not outcome.ok:
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     return _given_up(context, outcome)

@@ -22,11 +22,11 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import AddMemberBody, ReplaceBody, TransferBody
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.node.config.cluster_file import member_address
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft.membership import Change, ChangeKind
 from deskraft.node.replica import ChangeRefusedError, OutcomeUnknownError, UnavailableError
 from deskraft.statemachine.accounts.users.model import User
@@ -57,10 +57,10 @@ _RECORDS: dict[ChangeKind, tuple[str, str]] = {
 audit = logging.getLogger("deskraft.audit")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/members",
     "Add a member",
     {201: ChangeView, 200: ChangeView},
@@ -85,12 +85,12 @@ async def add(context: RequestContext, body: AddMemberBody) -> web.Response:
     _state, user = await require_admin(context)
     try:
         address = member_address(body.id, body.raft, body.api)
-    except Mistake as mistake:
-        raise Refusal("invalid-body", errors=[("/" + mistake.key, mistake.text)]) from None
+    except ConfigValueError as error:
+        raise ApiError("invalid-body", errors=[("/" + error.key, error.text)]) from None
     return await _change(context, user, body, Change("add", body.id, address.raft, address.api))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/members/{id}/promote",
     "Promote a learner to a voter",
     {200: ChangeView},
@@ -111,7 +111,7 @@ async def promote(context: RequestContext, body: EmptyBody) -> web.Response:
     return await _change(context, user, body, Change("promote", context.request.match_info["id"]))
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/cluster/members/{id}",
     "Remove a member",
     {200: ChangeView},
@@ -123,7 +123,7 @@ async def remove(context: RequestContext, _: None) -> web.Response:
     return await _change(context, user, EmptyBody(), Change("remove", context.request.match_info["id"]))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/members/{id}/replace",
     "Replace the disk of a member",
     {200: ChangeView},
@@ -150,7 +150,7 @@ async def replace(context: RequestContext, body: ReplaceBody) -> web.Response:
     return await _change(context, user, body, change)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/transfer",
     "Make another member the leader",
     {200: LeaderView},
@@ -183,10 +183,10 @@ async def transfer(context: RequestContext, body: TransferBody) -> web.Response:
     act = RecordedAction("asked-to-transfer-leadership", "leadership-transferred", body.to or "")
     target = RecordedTarget(leader=replica.status().leader_id or "")
     view = await once(context, body, act, target, carry_out, LeaderView)
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/cluster/snapshot",
     "Write a snapshot on this node",
     {200: SnapshotView},
@@ -207,7 +207,7 @@ async def snapshot(context: RequestContext, body: EmptyBody) -> web.Response:
 
     act = RecordedAction("asked-for-snapshot", "snapshot-written", node_id)
     view = await once(context, body, act, RecordedTarget(), carry_out, SnapshotView)
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
 async def _change(context: RequestContext, user: User, body: Body, change: Change) -> web.Response:
@@ -224,7 +224,7 @@ async def _change(context: RequestContext, user: User, body: Body, change: Chang
         try:
             with _audited(user, change.kind, change.member_id):
                 result = await replica.change_members(wanted, context.remaining_seconds())
-        except Refusal as refusal:
+        except ApiError as refusal:
             if change.kind == "remove" and refusal.code == "unknown-member" and target.known:
                 # It is gone since this was asked for.
                 return ChangeView(replica.status().configuration_index, True)
@@ -238,7 +238,7 @@ async def _change(context: RequestContext, user: User, body: Body, change: Chang
     view = await once(context, body, act, target, carry_out, ChangeView)
     status_code = 201 if view.changed and change.kind == "add" else 200
     extra = (("Location", "/api/v1/cluster"),) if status_code == 201 else ()
-    return json_answer(view, context.index, status=status_code, extra=extra)
+    return json_response(view, context.index, status=status_code, extra=extra)
 
 
 @contextmanager
@@ -248,7 +248,7 @@ def _audited(user: User, change: str, member_id: str) -> Iterator[None]:
         yield
     except ChangeRefusedError as error:
         _note(user, change, member_id, error.code)
-        raise _refusal(error) from None
+        raise _api_error(error) from None
     except UnavailableError:
         _note(user, change, member_id, "unavailable")
         raise
@@ -257,13 +257,13 @@ def _audited(user: User, change: str, member_id: str) -> Iterator[None]:
         raise
 
 
-def _refusal(error: ChangeRefusedError) -> Refusal:
+def _api_error(error: ChangeRefusedError) -> ApiError:
     if error.code == "not-leader":  # the leader changed once more than there was time to ask
-        return Refusal("unavailable", error.detail)
+        return ApiError("unavailable", error.detail)
     if error.code not in CHANGE_PROBLEMS:
         # An unmapped code is still a refusal.
-        return Refusal("change-refused", f"{error.detail} ({error.code})")
-    return Refusal(error.code, error.detail)
+        return ApiError("change-refused", f"{error.detail} ({error.code})")
+    return ApiError(error.code, error.detail)
 
 
 def _note(user: User, change: str, member_id: str, outcome: str, index: int = 0) -> None:

@@ -13,8 +13,8 @@ from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.endpoint import Deprecation
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.calendars.routes import CalendarBody, open_feed, view_of
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed, CloseCalendar
@@ -24,10 +24,10 @@ _CALENDAR = "/api/v1/me/calendar"
 _DEPRECATED = Deprecation(datetime(2026, 12, 25, tzinfo=UTC), None, "/docs")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/calendar",
     "A new secret address for my bookings",
     {201: CalendarView},
@@ -43,7 +43,7 @@ async def open_own_feed(context: RequestContext, _: EmptyBody) -> web.Response:
     return answer
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/me/calendar",
     "The secret address of my bookings",
     {200: CalendarView},
@@ -54,11 +54,11 @@ async def get_own_feed(context: RequestContext, _: None) -> web.Response:
     """Use `GET /api/v1/me/calendars`."""
     feed = await _own_feed(context)
     if feed is None:
-        raise Refusal("not-found", "You have no calendar feed.")
-    return json_answer(view_of(context, feed), context.index)
+        raise ApiError("not-found", "You have no calendar feed.")
+    return json_response(view_of(context, feed), context.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/me/calendar", "Delete the secret address of my bookings", {204: None}, deprecated=_DEPRECATED
 )
 async def close_own_feed(context: RequestContext, _: None) -> web.Response:
@@ -66,7 +66,7 @@ async def close_own_feed(context: RequestContext, _: None) -> web.Response:
     feed = await _own_feed(context)
     # Also without a feed, so that a repetition under the same key leaves a later feed alone.
     await submit(context, CloseCalendar("" if feed is None else feed.id), EmptyBody())
-    return empty_answer(context.index)
+    return empty_response(context.index)
 
 
 async def _own_feed(context: RequestContext) -> CalendarFeed | None:

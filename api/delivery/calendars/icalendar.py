@@ -169,5 +169,5 @@ def _fair_selection(newest_first: list[Booking]) -> list[Booking]:
 
 
 def _changed_ms(state: State, booking: Booking) -> int:
-    steps = state.bookings.steps_of(booking)
+    steps = state.bookings.history_of(booking)
     return steps[-1].at_ms if steps else booking.cancelled_at_ms or booking.created_at_ms

@@ -26,12 +26,12 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import content_response, empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.calendars.icalendar import calendar_of, calendar_of_booking
-from deskraft.node.archive.turns import CALLER
+from deskraft.node.archive.fair_queue import CALLER
 from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed, CloseCalendar, OpenCalendar
 from deskraft.statemachine.limits import MAX_ID_CHARS
@@ -53,10 +53,10 @@ class CalendarBody(Body, frozen=True, omit_defaults=True):
     names: Annotated[bool, Meta(description="Include people's names. For the space's staff.")] = False
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/calendars",
     "Create a calendar feed",
     {201: CalendarView},
@@ -71,38 +71,38 @@ async def open_feed(context: RequestContext, body: CalendarBody) -> web.Response
     Without a body it covers the caller's bookings. `names` is for the space's staff, is audited, and lasts while they are staff.
     """
     if body.space_id is None and (body.seat_id is not None or body.names):
-        raise Refusal("invalid-body", errors=[("/space_id", "is missing")])
+        raise ApiError("invalid-body", errors=[("/space_id", "is missing")])
     if body.space_id is not None and body.seat_id is not None:
         identity = context.identity()
         state = await context.read_state()
         if is_hidden(state, context.user_of(state, identity).id, body.space_id, body.seat_id):
-            raise Refusal("unknown-seat")
+            raise ApiError("unknown-seat")
     services = context.services
     feed_id = uuid7(services.replica.now_ms())
     secret_hash = hash_of(services.feed_secrets.new(feed_id))
     command = OpenCalendar(feed_id, secret_hash, body.space_id or "", body.seat_id or "", body.names)
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, CalendarFeed)
-    return json_answer(view_of(context, outcome.result), context.index, status=201)
+    return json_response(view_of(context, outcome.result), context.index, status=201)
 
 
-@CALLS.get("/api/v1/me/calendars", "List my calendar feeds", {200: CalendarsView})
+@ROUTES.get("/api/v1/me/calendars", "List my calendar feeds", {200: CalendarsView})
 async def list_feeds(context: RequestContext, _: None) -> web.Response:
     """`path` and `url` are null after the cluster's secret was replaced; the address still works."""
     identity = context.identity()
     state = await context.read_state()
     feeds = state.accounts.calendars.get(context.user_of(state, identity).id, {})
-    return json_answer(CalendarsView([view_of(context, feed) for feed in feeds.values()]), context.index)
+    return json_response(CalendarsView([view_of(context, feed) for feed in feeds.values()]), context.index)
 
 
-@CALLS.delete("/api/v1/me/calendars/{calendar_id}", "Delete a calendar feed", {204: None})
+@ROUTES.delete("/api/v1/me/calendars/{calendar_id}", "Delete a calendar feed", {204: None})
 async def close_feed(context: RequestContext, _: None) -> web.Response:
     feed_id = context.request.match_info["calendar_id"][: MAX_ID_CHARS + 1]
     await submit(context, CloseCalendar(feed_id), EmptyBody())
-    return empty_answer(context.index)
+    return empty_response(context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/bookings/{booking_id}/calendar",
     "Download a booking as a calendar file",
     {200: str},
@@ -117,12 +117,12 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
         context.services.replica, user, context.request.match_info["booking_id"], attended=True
     )
     content = calendar_of_booking(state, booking, context.services.config.cluster)
-    answer = content_answer(content, _CONTENT_TYPE, context.index)
+    answer = content_response(content, _CONTENT_TYPE, context.index)
     answer.headers["Cache-Control"] = "no-store"
     return answer
 
 
-@CALLS.get(
+@ROUTES.get(
     "/calendar/{secret}.ics",
     "Read a calendar feed",
     {200: str},
@@ -144,14 +144,14 @@ async def read_feed(context: RequestContext, _: None) -> web.Response:
         or is_blocked(state, feed.user_id)
         or (feed.space_id and feed.space_id not in state.spaces.by_id)
     ):
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     services = context.services
     CALLER.set(feed.user_id)
     content = await calendar_of(services.replica, feed, services.config.cluster, services.replica.now_ms())
     tag = f'"{hashlib.blake2b(content, digest_size=16).hexdigest()}"'
     # A capability in the address: it must not leave in a Referer, nor stay in a shared cache.
     private = (("ETag", tag), ("Referrer-Policy", "no-referrer"))
-    answer = content_answer(content, _CONTENT_TYPE, context.index, extra=private)
+    answer = content_response(content, _CONTENT_TYPE, context.index, extra=private)
     answer.headers["Cache-Control"] = "private, no-cache"
     return answer
 

@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from deskraft.api.core.hidden_zones import HiddenZones
 from deskraft.api.delivery.events.hidden_seats import without_hidden
-from deskraft.node.delivery.cloudevents import EventStory, cloud_event, place_text, seen_by, story_of
+from deskraft.node.delivery.cloudevents import PublicEvent, cloud_event, place_text, seen_by, to_public_event
 from deskraft.statemachine.event_log import EventLog, EventPosition, LoggedEvent
 
 MAX_REMEMBERED_EVENTS = 4_096  # beyond it: events are encoded again
@@ -28,9 +28,9 @@ class EventFilter(Struct, frozen=True):
     spaces: tuple[str, ...] = ()
     types: tuple[str, ...] = ()
 
-    def wants(self, story: EventStory, kind: str) -> bool:
+    def wants(self, public_event: PublicEvent, kind: str) -> bool:
         """Whether an event that the reader sees under the type `kind` is among what was asked for."""
-        if self.spaces and not any(space in self.spaces for space in story.spaces):
+        if self.spaces and not any(space in self.spaces for space in public_event.spaces):
             return False
         return not self.types or any(kind == each or kind.startswith(f"{each}.") for each in self.types)
 
@@ -38,28 +38,30 @@ class EventFilter(Struct, frozen=True):
 class EncodedEvent:
     """An event, its position, and its lazily encoded forms."""
 
-    __slots__ = ("_cluster", "_full", "_public", "event", "place", "story")
+    __slots__ = ("_cluster", "_full", "_public", "event", "place", "public_event")
 
     def __init__(self, cluster: str, logged: LoggedEvent) -> None:
         self._cluster = cluster
         self.place: EventPosition = (logged[0], logged[1])
         self.event = logged[2]
-        self.story = story_of(logged[2])
+        self.public_event = to_public_event(logged[2])
         self._full = b""
         self._public = b""
 
     def text(self, view: EventFilter, hidden: HiddenZones | None = None) -> bytes:
         """The CloudEvent as the reader sees it, or nothing when there is nothing to see or it was not asked for."""
-        story = self.story
-        seen = seen_by(story, view.user_id, administrator=view.administrator, staff_of=view.staff_of)
-        if seen is None or not view.wants(story, seen.type):
+        public_event = self.public_event
+        seen = seen_by(public_event, view.user_id, administrator=view.administrator, staff_of=view.staff_of)
+        if seen is None or not view.wants(public_event, seen.type):
             return b""
         if hidden is not None and hidden.zones and (shown := without_hidden(seen, hidden)) is not seen:
-            return b"" if shown is None else _encode(cloud_event(self._cluster, self.place, story, shown))
-        if seen is story:
-            self._full = self._full or _encode(cloud_event(self._cluster, self.place, story, seen))
+            return (
+                b"" if shown is None else _encode(cloud_event(self._cluster, self.place, public_event, shown))
+            )
+        if seen is public_event:
+            self._full = self._full or _encode(cloud_event(self._cluster, self.place, public_event, seen))
             return self._full
-        self._public = self._public or _encode(cloud_event(self._cluster, self.place, story, seen))
+        self._public = self._public or _encode(cloud_event(self._cluster, self.place, public_event, seen))
         return self._public
 
     def message(self, view: EventFilter, hidden: HiddenZones | None = None) -> bytes:

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from deskraft.api.core.hidden_zones import HiddenZones
-from deskraft.node.delivery.cloudevents import SEAT_STATE, Data, EventStory, Seen, seat_states
+from deskraft.node.delivery.cloudevents import SEAT_STATE, Data, PublicEvent, Seen, seat_states
 
 _COLLEAGUE_BOOKED = "deskraft.user.colleague-booked"
 
 
-def without_hidden(seen: EventStory | Seen, hidden: HiddenZones) -> EventStory | Seen | None:
+def without_hidden(seen: PublicEvent | Seen, hidden: HiddenZones) -> PublicEvent | Seen | None:
     """The same object if it names no hidden seat; else a copy without them, or None if nothing is left."""
     data = seen.data
-    if isinstance(seen, EventStory):  # the reader's own, but for a colleague's booking
+    if isinstance(seen, PublicEvent):  # the reader's own, but for a colleague's booking
         return None if seen.type == _COLLEAGUE_BOOKED and _names_hidden(data, hidden) else seen
     if seen.type == SEAT_STATE:
         places = [each for each in data["places"] if not _names_hidden(each, hidden)]

@@ -23,7 +23,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from msgspec import structs
 
 from deskraft.api.core.hidden_zones import HiddenZones, spaces_with_hidden_zones
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.delivery.events.encoder import EncodedEvent, EventEncoder, EventFilter
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.replica import Replica, UnavailableError
@@ -42,7 +42,7 @@ TICK_SECONDS = 1.0
 STREAMS_A_TURN = 25  # a request needs a dozen turns of the loop, and waits for so many writes in each
 _REST_SECONDS = 0.1  # at most, between two passes: an event may wait for two passes and this
 
-_PieceKey = tuple[EventPosition, EventFilter, frozenset[tuple[str, str]] | None]
+_ChunkKey = tuple[EventPosition, EventFilter, frozenset[tuple[str, str]] | None]
 
 log = logging.getLogger("deskraft.api")
 
@@ -102,8 +102,8 @@ class _Batch:
 
     def __init__(self, encoded_events: list[EncodedEvent]) -> None:
         self.encoded_events = encoded_events
-        self.users = {user for encoded in encoded_events for user in encoded.story.users}
-        self.spaces = {space for encoded in encoded_events for space in encoded.story.spaces}
+        self.users = {user for encoded in encoded_events for user in encoded.public_event.users}
+        self.spaces = {space for encoded in encoded_events for space in encoded.public_event.spaces}
         # Logging everybody out, removing a provider and requiring factors name no user.
         self.about_everybody = any(isinstance(encoded.event, ActNoted) for encoded in encoded_events)
 
@@ -130,16 +130,16 @@ class EventHub:
         return iter(self._open)
 
     def admit(self, user_id: str) -> None:
-        """Raise `Refusal` if another stream of this user would exceed a limit; "" is an anonymous user."""
+        """Raise `ApiError` if another stream of this user would exceed a limit; "" is an anonymous user."""
         if self._closed or self._replica.stopping:
-            raise Refusal("unavailable", "This node is stopping. Try another node.")
+            raise ApiError("unavailable", "This node is stopping. Try another node.")
         mine = self._by_user.get(user_id, {})
         bound = (self.limit_per_user or MAX_STREAMS_PER_USER) if user_id else self.limit // 2
         if len(mine) >= bound:
             for stream in [each for each in mine if each.transport.is_closing()]:
-                self._forget(stream)
+                self._purge(stream)
         if len(self._by_user.get(user_id, ())) >= bound or len(self._open) >= self.limit:
-            raise Refusal(
+            raise ApiError(
                 "overloaded", "Too many streams are open on this node. Close one, or try another node."
             )
 
@@ -147,7 +147,7 @@ class EventHub:
         """The body of an answer: `first`, then whatever the hub writes, until the stream ends."""
         try:
             self.admit(stream.view.user_id)
-        except Refusal:
+        except ApiError:
             return  # other streams were opened since admission; the reader reconnects
         self._open[stream] = None
         self._by_user.setdefault(stream.view.user_id, {})[stream] = None
@@ -162,7 +162,7 @@ class EventHub:
                 self._somebody_is_behind.set()
             await stream.ended
         finally:
-            self._forget(stream)
+            self._purge(stream)
 
     def close(self) -> None:
         """End all streams now, and take no more."""
@@ -216,7 +216,7 @@ class EventHub:
 
     async def _pass(self, until: EventPosition | None, now: float) -> bool:
         """Take every stream one batch further; whether one of them is not at the end that there was."""
-        pieces: dict[_PieceKey, bytes] = {}
+        chunks: dict[_ChunkKey, bytes] = {}
         batches: dict[EventPosition, _Batch] = {}
         behind = False
         for number, stream in enumerate(list(self._open), 1):
@@ -224,7 +224,7 @@ class EventHub:
                 await asyncio.sleep(0)
             if stream in self._open:
                 try:
-                    behind |= self._serve(stream, until, now, batches, pieces)
+                    behind |= self._serve(stream, until, now, batches, chunks)
                 except Exception:
                     log.exception("event=stream-failed")
                     stream.end()
@@ -236,10 +236,10 @@ class EventHub:
         until: EventPosition | None,
         now: float,
         batches: dict[EventPosition, _Batch],
-        pieces: dict[_PieceKey, bytes],
+        chunks: dict[_ChunkKey, bytes],
     ) -> bool:
         if stream.transport.is_closing():
-            self._forget(stream)
+            self._purge(stream)
             stream.end()
             return False
         if now - stream.checked_at >= HEARTBEAT_SECONDS:  # also on a busy stream, which needs no heartbeats
@@ -248,7 +248,7 @@ class EventHub:
                 stream.end()
                 return False
         if stream.transport.get_write_buffer_size() > STREAM_BUFFER_BYTES:
-            self._judge_slow(stream, now)
+            self._check_slow(stream, now)
             return False  # with the next event or tick
         stream.full_since = 0.0
         if until is None or stream.place >= until:
@@ -273,22 +273,22 @@ class EventHub:
         hiding = spaces_with_hidden_zones(state, batch.spaces)
         hidden = HiddenZones(state, stream.view.user_id, hiding) if hiding else None
         name = (place, view, None if hidden is None else hidden.zones)
-        piece = pieces.get(name)
-        if piece is None:
-            piece = pieces[name] = b"".join(
+        chunk = chunks.get(name)
+        if chunk is None:
+            chunk = chunks[name] = b"".join(
                 [encoded.message(view, hidden) for encoded in batch.encoded_events]
             )
         stream.place = batch.encoded_events[-1].place
-        if piece:
-            stream.write(piece, now)
+        if chunk:
+            stream.write(chunk, now)
         return stream.place < until
 
-    def _judge_slow(self, stream: Stream, now: float) -> None:
+    def _check_slow(self, stream: Stream, now: float) -> None:
         stream.full_since = stream.full_since or now
         if now - stream.full_since > STALLED_SECONDS:
             self.cut_off += 1
             stream.transport.abort()
-            self._forget(stream)
+            self._purge(stream)
             stream.end()
 
     def _beat(self, stream: Stream, now: float) -> None:
@@ -297,7 +297,7 @@ class EventHub:
             return
         stream.write(b": alive\n" + place_message(stream.place), now)
 
-    def _forget(self, stream: Stream) -> None:
+    def _purge(self, stream: Stream) -> None:
         self._open.pop(stream, None)
         mine = self._by_user.get(stream.view.user_id)
         if mine is not None:

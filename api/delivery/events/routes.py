@@ -17,8 +17,8 @@ from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.endpoint import LIMIT, Parameter
 from deskraft.api.core.hidden_zones import HiddenZones, spaces_with_hidden_zones
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import INDEX_HEADER, content_answer, raw_json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import INDEX_HEADER, content_response, raw_json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import staff_of
 from deskraft.api.delivery.events.encoder import EventFilter
@@ -38,17 +38,17 @@ MAX_FILTER_WORDS = 20
 MAX_FILTER_CHARACTERS = 1_000
 
 # A stream keeps its response; copies of these share their strings.
-_HEADERS = content_answer(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),)).headers
+_HEADERS = content_response(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),)).headers
 _HEADERS["Cache-Control"] = "no-store"
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _parse_place(text: str) -> EventPosition:
     place = place_from(text)
     if place is None:
-        raise parameter_refusal("after", "must be the id of an event, `index.position`, or 0")
+        raise parameter_error("after", "must be the id of an event, `index.position`, or 0")
     return place
 
 
@@ -56,7 +56,7 @@ def _words(name: str) -> Parameter:
     def parse(text: str) -> tuple[str, ...]:
         words = tuple(dict.fromkeys(text.split(",")))
         if not all(words) or len(words) > MAX_FILTER_WORDS or len(text) > MAX_FILTER_CHARACTERS:
-            raise parameter_refusal(name, f"must be 1 to {MAX_FILTER_WORDS} comma-separated values")
+            raise parameter_error(name, f"must be 1 to {MAX_FILTER_WORDS} comma-separated values")
         return tuple(sorted(words))
 
     if name == "space":
@@ -66,7 +66,7 @@ def _words(name: str) -> Parameter:
     return Parameter(name, description, {"type": "string", "maxLength": MAX_FILTER_CHARACTERS}, parse)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/events",
     "Read events, as a stream or in pages",
     {200: EventsView},
@@ -128,7 +128,7 @@ def _view(context: RequestContext, state: State, identity: Identity | None) -> E
     spaces = query.get("space", ())
     for space_id in spaces:
         if space_id not in state.spaces.by_id:
-            raise Refusal("unknown-space")
+            raise ApiError("unknown-space")
     return EventFilter(user_id, administrator, desks, spaces, query.get("type", ()))
 
 
@@ -213,4 +213,4 @@ def _page(context: RequestContext, state: State, view: EventFilter) -> web.Respo
         rest = [(name, value) for name, value in request.query.items() if name != "after"]
         path = f"{request.rel_url.raw_path}?{urlencode([*rest, ('after', text)])}"
         extra = [("Link", f'<{path}>; rel="next"')]
-    return raw_json_answer(body, context.index, extra=extra)
+    return raw_json_response(body, context.index, extra=extra)

@@ -9,8 +9,8 @@ from aiohttp import web
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import SPACE
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.mail_texts.schemas import MailTextBody
 from deskraft.node.delivery.mail_content import sample, usual_words, with_footer
@@ -20,10 +20,10 @@ from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailTex
 from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.wire.mail_texts import MailPreviewView, MailTextsView, MailTextView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/mail-texts",
     "List the email templates",
     {200: MailTextsView},
@@ -34,7 +34,7 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     space_id = context.query.get("space_id", "")
     if space_id and space_id not in state.spaces.by_id:
-        raise Refusal("unknown-space")
+        raise ApiError("unknown-space")
     views = []
     language: Language
     kind: TextKind
@@ -47,10 +47,10 @@ async def mail_texts(context: RequestContext, _: None) -> web.Response:
                     language, kind, own.subject if own else "", own.opening if own else "", subject, opening
                 )
             )
-    return json_answer(MailTextsView(space_id or None, views), context.index)
+    return json_response(MailTextsView(space_id or None, views), context.index)
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/admin/mail-texts",
     "Customise or reset an email template",
     {204: None},
@@ -63,10 +63,10 @@ async def put_mail_text(context: RequestContext, body: MailTextBody) -> web.Resp
     empty field restores the default. A space's text overrides the general one.
     """
     outcome = await submit(context, PutMailText(_checked(body)), body)
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/mail-texts/preview",
     "Preview an email template",
     {200: MailPreviewView},
@@ -84,15 +84,15 @@ async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
         else next(iter(state.spaces.by_id.values()), None)
     )
     if space is None:
-        raise Refusal("unknown-space")
-    letter = sample(state, space, text, context.services.replica.now_ms())
-    letter = with_footer(letter, context.services.config.cluster, "")
-    return json_answer(MailPreviewView(letter.subject, plain_of(letter), html_of(letter)), context.index)
+        raise ApiError("unknown-space")
+    email = sample(state, space, text, context.services.replica.now_ms())
+    email = with_footer(email, context.services.config.cluster, "")
+    return json_response(MailPreviewView(email.subject, plain_of(email), html_of(email)), context.index)
 
 
 def _checked(body: MailTextBody) -> MailText:
     faults = [(f"/{name}", validate_template(getattr(body, name))) for name in ("subject", "opening")]
     errors = [(pointer, fault) for pointer, fault in faults if fault is not None]
     if errors:
-        raise Refusal("invalid-body", errors=errors)
+        raise ApiError("invalid-body", errors=errors)
     return MailText(body.space_id or "", body.language, body.kind, body.subject.strip(), body.opening.strip())

@@ -16,8 +16,8 @@ from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.key_upkeep import store_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.node.delivery.transports.factory import can_push
 from deskraft.node.delivery.transports.push_encryption import (
@@ -45,10 +45,10 @@ class DeviceBody(Body, frozen=True):
     language: Literal["ru", "en"] = "en"
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/devices", "List my push subscriptions", {200: DevicesView})
+@ROUTES.get("/api/v1/me/devices", "List my push subscriptions", {200: DevicesView})
 async def get_devices(context: RequestContext, _: None) -> web.Response:
     """`public_key` is the Web Push `applicationServerKey`; it is null unless `public_url` uses HTTPS."""
     identity = context.identity()
@@ -56,7 +56,7 @@ async def get_devices(context: RequestContext, _: None) -> web.Response:
     user = context.user_of(state, identity)
     keys = PushKeys(context.services.secret)
     key = to_text(keys.public(keys.active_kid)) if can_push(context.services.config.web.public_url) else None
-    return json_answer(DevicesView(key, devices_of(state, user.id)), context.index)
+    return json_response(DevicesView(key, devices_of(state, user.id)), context.index)
 
 
 def devices_of(state: State, user_id: str) -> list[DeviceView]:
@@ -68,7 +68,7 @@ def devices_of(state: State, user_id: str) -> list[DeviceView]:
     ]
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/devices",
     "Add a push subscription",
     {201: DeviceView},
@@ -84,7 +84,7 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
     """Takes the fields of `PushSubscription.toJSON()`. A sixth device replaces the oldest."""
     services = context.services
     if not can_push(services.config.web.public_url):
-        raise Refusal("no-push")
+        raise ApiError("no-push")
     errors = []
     try:
         target = target_of(body.endpoint)
@@ -98,23 +98,23 @@ async def add_device(context: RequestContext, body: DeviceBody) -> web.Response:
     if not _is(body.auth, lambda raw: len(raw) == AUTH_BYTES):
         errors.append(("/auth", f"is not {AUTH_BYTES} bytes in base64url"))
     if errors:
-        raise Refusal("invalid-body", errors=errors)
+        raise ApiError("invalid-body", errors=errors)
     name = blake2b(body.endpoint.encode(), digest_size=ID_BYTES).hexdigest()
     device = Device(name, body.endpoint, body.p256dh, body.auth, body.language, services.secret.active_kid)
     await store_key(services, "push", device.kid, context.remaining_seconds())
     outcome = await submit(context, AddDevice(device), body)
-    return json_answer(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
+    return json_response(DeviceView(name, body.endpoint, body.language), outcome.index, status=201)
 
 
-@CALLS.delete("/api/v1/me/devices/{device_id}", "Remove a push subscription", {204: None})
+@ROUTES.delete("/api/v1/me/devices/{device_id}", "Remove a push subscription", {204: None})
 async def remove_device(context: RequestContext, _: None) -> web.Response:
     command = RemoveDevice(context.request.match_info["device_id"][: MAX_ID_CHARS + 1])
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-def _is(text: str, judge: Callable[[bytes], bool]) -> bool:
+def _is(text: str, check: Callable[[bytes], bool]) -> bool:
     try:
-        return judge(to_bytes(text))
+        return check(to_bytes(text))
     except ValueError:
         return False

@@ -14,30 +14,30 @@ from aiohttp import web
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, CodeBody, NotificationsBody
 from deskraft.node.delivery.address_confirmation import is_address
 from deskraft.node.delivery.monthly_report import month_at
-from deskraft.statemachine.delivery.address_consent.rules import obstacle
+from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, Notifications, SetNotifications
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import NotificationsView
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get("/api/v1/me/notifications", "Get my email notification settings", {200: NotificationsView})
+@ROUTES.get("/api/v1/me/notifications", "Get my email notification settings", {200: NotificationsView})
 async def get_notifications(context: RequestContext, _: None) -> web.Response:
     identity = context.identity()
     state = await context.read_state()
     user = context.user_of(state, identity)
-    return json_answer(notifications_view(state, user.id), context.index)
+    return json_response(notifications_view(state, user.id), context.index)
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/me/notifications",
     "Change my email notification settings",
     {200: NotificationsView},
@@ -65,22 +65,22 @@ async def set_notifications(context: RequestContext, body: NotificationsBody) ->
     are not mailed. Codes are limited per user, mailbox and network; case, dots and `+` suffixes do not distinguish mailboxes.
     """
     if body.address is not None and not is_address(body.address):
-        raise Refusal("invalid-body", errors=[("/address", "is not a valid email address")])
+        raise ApiError("invalid-body", errors=[("/address", "is not a valid email address")])
     wanted = ALL_KINDS if body.kinds is None else tuple(body.kinds)
     if len(set(wanted)) != len(wanted):
-        raise Refusal("invalid-body", errors=[("/kinds", "contains duplicates")])
+        raise ApiError("invalid-body", errors=[("/kinds", "contains duplicates")])
     address, network = body.address or "", context.services.throttle.name_of_client(context.client.address)
     month = month_at(context.services.replica.now_ms()) if body.monthly_report else 0
     kinds = tuple(each for each in ALL_KINDS if each in wanted)
     more = tuple(each for each in MORE_KINDS if each in wanted)
     command = SetNotifications(address, body.language, kinds, body.remind_minutes, network, month, more)
     try:
-        return _answer(context, await submit(context, command, body))
-    except Refusal as refusal:
+        return _respond(context, await submit(context, command, body))
+    except ApiError as refusal:
         raise _with_end(context, refusal, command) from None
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/me/notifications/confirm",
     "Confirm my address with the code from the email",
     {200: NotificationsView},
@@ -94,28 +94,28 @@ async def confirm_address(context: RequestContext, body: CodeBody) -> web.Respon
     user = context.user_of(state, identity)
     settings = state.notifications.settings.get(user.id)
     if settings is None or not settings.address:
-        raise Refusal("not-found", "You have not set an email address.")
+        raise ApiError("not-found", "You have not set an email address.")
     if not context.services.address_codes.confirms(body.code, user.id, settings.address):
-        raise Refusal("wrong-code")
-    return _answer(context, await submit(context, ConfirmAddress(settings.address), body))
+        raise ApiError("wrong-code")
+    return _respond(context, await submit(context, ConfirmAddress(settings.address), body))
 
 
-def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
+def _respond(context: RequestContext, outcome: Outcome) -> web.Response:
     assert isinstance(outcome.result, Notifications)
-    return json_answer(_view(outcome.result, context.services.replica.state), context.index)
+    return json_response(_view(outcome.result, context.services.replica.state), context.index)
 
 
-def _with_end(context: RequestContext, refusal: Refusal, command: SetNotifications) -> Refusal:
+def _with_end(context: RequestContext, refusal: ApiError, command: SetNotifications) -> ApiError:
     """The same refusal, and when it ends if it is one that time ends."""
     replica = context.services.replica
     user_id, now_ms = context.identity().user_id, replica.now_ms()
-    found = obstacle(replica.state, user_id, command.address, command.network, now_ms)
+    found = check_can_mail(replica.state, user_id, command.address, command.network, now_ms)
     if found is None or found.code != refusal.code or not found.until_ms:
         return refusal
     until = instant_of_ms(found.until_ms).text
     headers = {"Retry-After": str(math.ceil((found.until_ms - now_ms) / 1000))}
-    return Refusal(
-        refusal.code, f"The next code can be sent at {until}.", members={"until": until}, headers=headers
+    return ApiError(
+        refusal.code, f"The next code can be sent at {until}.", extra_fields={"until": until}, headers=headers
     )
 
 

@@ -18,10 +18,10 @@ from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.paging import next_link
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
-from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, story_of
+from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, to_public_event
 from deskraft.statemachine.delivery.sinks.model import (
     DropLetters,
     EventPosition,
@@ -45,10 +45,10 @@ class LettersBody(Body, frozen=True):
     ids: Annotated[tuple[EventId, ...], Meta(min_length=1, max_length=MAX_LETTERS_NAMED)] | UnsetType = UNSET
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/sinks",
     "List the sinks that events are delivered to",
     {200: SinksView},
@@ -56,20 +56,20 @@ CALLS = Routes()
 )
 async def sinks(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return json_answer(
+    return json_response(
         SinksView([sink_view(context, each) for each in state.outbox.sinks.values()]), context.index
     )
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/sinks/{sink_id}", "Get a sink", {200: SinkView}, problems=("sink-not-found", "forbidden")
 )
 async def sink(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
-    return json_answer(sink_view(context, _found(context, state)), context.index)
+    return json_response(sink_view(context, _found(context, state)), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sinks/{sink_id}/pause",
     "Pause a sink",
     {200: SinkView},
@@ -82,7 +82,7 @@ async def pause(context: RequestContext, body: EmptyBody) -> web.Response:
     return _shown(context, await submit(context, SetSink(_sink_id(context), "paused"), body))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sinks/{sink_id}/resume",
     "Resume a sink",
     {200: SinkView},
@@ -95,7 +95,7 @@ async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
     return _shown(context, await submit(context, SetSink(_sink_id(context), "active"), body))
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/sinks/{sink_id}",
     "Remove a sink and its pending events",
     {204: None},
@@ -103,10 +103,10 @@ async def resume(context: RequestContext, body: EmptyBody) -> web.Response:
 )
 async def remove(context: RequestContext, _: None) -> web.Response:
     await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
-    return empty_answer(context.index)
+    return empty_response(context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/sinks/{sink_id}/dead-letters",
     "List a sink's dead letters",
     {200: LettersView},
@@ -120,24 +120,24 @@ async def letters(context: RequestContext, _: None) -> web.Response:
     if "cursor" in context.query:
         given = place_from(context.query["cursor"])
         if given is None:
-            raise parameter_refusal("cursor", "is not a cursor returned by this endpoint")
+            raise parameter_error("cursor", "is not a cursor returned by this endpoint")
         after = given
     limit = context.query.get("limit", DEFAULT_LIMIT)
     rows = [row for place, row in sorted(state.outbox.dead_letters[found.id].items()) if place > after]
     cluster = context.services.config.cluster
     items = []
     for row in rows[:limit]:
-        story = story_of(row.event)
-        event = cloud_event(cluster, row.place, story, story)
+        public_event = to_public_event(row.event)
+        event = cloud_event(cluster, row.place, public_event, public_event)
         items.append(
             LetterView(place_text(row.place), row.attempts, instant_of_ms(row.at_ms), row.why, event)
         )
     cursor = items[-1].id if len(rows) > limit else None
     extra = [("Link", next_link(context, cursor))] if cursor else []
-    return json_answer(LettersView(items, cursor), context.index, extra=extra)
+    return json_response(LettersView(items, cursor), context.index, extra=extra)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sinks/{sink_id}/dead-letters/replay",
     "Retry dead letters",
     {200: CountView},
@@ -151,7 +151,7 @@ async def replay(context: RequestContext, body: LettersBody) -> web.Response:
     return await _to_letters(context, body, lambda places: ReplayLetters(_sink_id(context), places))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/sinks/{sink_id}/dead-letters/drop",
     "Delete dead letters",
     {200: CountView},
@@ -170,13 +170,13 @@ async def _to_letters(
     places = () if body.ids is UNSET else tuple(_place(each, at) for at, each in enumerate(body.ids))
     outcome = await submit(context, made(places), body)
     assert isinstance(outcome.result, Letters)
-    return json_answer(CountView(outcome.result.count), context.index)
+    return json_response(CountView(outcome.result.count), context.index)
 
 
 def _place(event_id: str, at: int) -> EventPosition:
     place = place_from(event_id)
     if place is None:  # the pattern lets a line end through
-        raise Refusal("invalid-body", errors=[(f"/ids/{at}", "is not the id of an event")])
+        raise ApiError("invalid-body", errors=[(f"/ids/{at}", "is not the id of an event")])
     return place
 
 
@@ -206,7 +206,7 @@ def sink_view(context: RequestContext, sink: Sink) -> SinkView:
 
 def _shown(context: RequestContext, outcome: Outcome) -> web.Response:
     view = sink_view(context, _sink_in(outcome))
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
 def _sink_in(outcome: Outcome) -> Sink:
@@ -217,7 +217,7 @@ def _sink_in(outcome: Outcome) -> Sink:
 def _found(context: RequestContext, state: State) -> Sink:
     found = state.outbox.sinks.get(context.request.match_info["sink_id"])
     if found is None:
-        raise Refusal("sink-not-found")
+        raise ApiError("sink-not-found")
     return found
 
 

@@ -6,7 +6,7 @@ import asyncio
 
 from aiohttp import ThreadedResolver
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_entry, target_of
 from deskraft.node.delivery.transports.webhook import WebhookPoster
@@ -24,11 +24,11 @@ class WebhookTools:
         self.poster = WebhookPoster(self.allowed)
 
     async def check(self, url: str) -> None:
-        """Refuse what could never be sent to. Raises `Refusal`."""
+        """Refuse what could never be sent to. Raises `ApiError`."""
         try:
             async with asyncio.timeout(LOOK_UP_SECONDS):
                 await refuse_entry(target_of(url), self.allowed, ThreadedResolver())
         except BadUrlError as error:
-            raise Refusal("invalid-body", errors=[("/url", str(error))]) from None
+            raise ApiError("invalid-body", errors=[("/url", str(error))]) from None
         except TimeoutError:
             return

@@ -20,8 +20,8 @@ from deskraft.api.auth.read_back import webhook_url
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
@@ -47,15 +47,15 @@ from deskraft.statemachine.state import State
 from deskraft.wire.webhooks import WebhooksView, WebhookTestView, WebhookView, WebhookWithSecretView
 
 TEST_TYPE = "deskraft.webhook.test"
-# For the addresses of a name that is entered; a slower one is judged when it is connected to.
+# For the addresses of a name that is entered; a slower one is checked when it is connected to.
 ANSWER_SECONDS = 0.1  # of the budget, reserved to report a test's result
 HOUR_MS = 3_600_000
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/webhooks", "List webhooks, oldest first", {200: WebhooksView}, problems=("forbidden",)
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
@@ -63,10 +63,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     views = [
         _view(context, sink, sink.webhook) for sink in state.outbox.sinks.values() if sink.webhook is not None
     ]
-    return json_answer(WebhooksView(views, None), context.index)
+    return json_response(WebhooksView(views, None), context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/webhooks/{webhook_id}",
     "Get a webhook",
     {200: WebhookView},
@@ -75,10 +75,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
 async def get(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     sink, webhook = _found(state, context)
-    return json_answer(_view(context, sink, webhook), context.index)
+    return json_response(_view(context, sink, webhook), context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/webhooks",
     "Create a webhook",
     {201: WebhookWithSecretView},
@@ -120,10 +120,10 @@ async def create(context: RequestContext, body: NewWebhookBody) -> web.Response:
     assert isinstance(outcome.result, Sink)
     location = (("Location", f"{_PATH}/{outcome.result.id}"),)
     view = msgspec.structs.replace(_with_secret(context, outcome.result), url=body.url)
-    return json_answer(view, context.index, status=201, extra=location)
+    return json_response(view, context.index, status=201, extra=location)
 
 
-@CALLS.patch(
+@ROUTES.patch(
     "/api/v1/admin/webhooks/{webhook_id}",
     "Change, pause or resume a webhook",
     {200: WebhookView},
@@ -138,7 +138,7 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
     command: Command
     if body.state is not UNSET:
         if body != WebhookChangeBody(state=body.state):
-            raise Refusal("invalid-body", errors=[("/state", "cannot be combined with other fields")])
+            raise ApiError("invalid-body", errors=[("/state", "cannot be combined with other fields")])
         command = SetSink(sink.id, body.state)
     else:
         # A client may send back the masked URL that it has read.
@@ -156,10 +156,10 @@ async def revise(context: RequestContext, body: WebhookChangeBody) -> web.Respon
             )
         command = ReviseWebhook(sink.id, url, description, types, space_ids, sealed)
     outcome = await submit(context, command, body)
-    return _answer(context, outcome)
+    return _respond(context, outcome)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/webhooks/{webhook_id}/rotate",
     "Rotate the secret of a webhook",
     {200: WebhookWithSecretView},
@@ -175,10 +175,10 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
     command = RotateWebhook(_sink_id(context), name, body.overlap_hours * HOUR_MS)
     outcome = await submit(context, command, body)
     assert isinstance(outcome.result, Sink)
-    return json_answer(_with_secret(context, outcome.result), context.index)
+    return json_response(_with_secret(context, outcome.result), context.index)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/webhooks/{webhook_id}",
     "Remove a webhook",
     {204: None},
@@ -187,10 +187,10 @@ async def rotate(context: RequestContext, body: RotateBody) -> web.Response:
 async def remove(context: RequestContext, _: None) -> web.Response:
     """Its pending events and dead letters are discarded."""
     await submit(context, RemoveSink(_sink_id(context)), EmptyBody())
-    return empty_answer(context.index)
+    return empty_response(context.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/webhooks/{webhook_id}/test",
     "Send a test event now",
     {200: WebhookTestView},
@@ -206,7 +206,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     services = context.services
     webhook = unsealed(services.secret, state, sink.id, stored)
     if webhook is None:
-        return json_answer(WebhookTestView(False, None, LOST, 0), context.index)
+        return json_response(WebhookTestView(False, None, LOST, 0), context.index)
     now_ms = services.replica.now_ms()
     names = webhook.keys_at(now_ms)
     keys = [
@@ -215,7 +215,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
         if (key := services.features[WebhookTools].keys.raw(sink.id, name, state)) is not None
     ]
     if not keys:
-        raise Refusal("signing-key-lost")
+        raise ApiError("signing-key-lost")
     event_id = f"test-{uuid7(now_ms)}"
     message = WebhookMessage(event_id, now_ms, _test_event(context, sink.id, event_id, now_ms))
     if webhook.chat:
@@ -233,7 +233,7 @@ async def test(context: RequestContext, _: EmptyBody) -> web.Response:
     except TimeoutError:
         why = f"no answer within {loop.time() - begun:.1f} s"
     duration_ms = int(1000 * (loop.time() - begun))
-    return json_answer(WebhookTestView(why is None, status, why, duration_ms), context.index)
+    return json_response(WebhookTestView(why is None, status, why, duration_ms), context.index)
 
 
 async def _new_key_name(context: RequestContext) -> str:
@@ -262,14 +262,14 @@ def _sink_id(context: RequestContext) -> str:
     sink_id = path_id(context, "webhook_id", "sink-not-found")
     sink = context.services.replica.state.outbox.sinks.get(sink_id)
     if sink is not None and sink.webhook is None:
-        raise Refusal("sink-not-found")
+        raise ApiError("sink-not-found")
     return sink_id
 
 
 def _found(state: State, context: RequestContext) -> tuple[Sink, Webhook]:
     sink = state.outbox.sinks.get(context.request.match_info["webhook_id"])
     if sink is None or sink.webhook is None:
-        raise Refusal("sink-not-found")
+        raise ApiError("sink-not-found")
     return sink, sink.webhook
 
 
@@ -277,7 +277,7 @@ def _check_security(types: tuple[str, ...], *, is_narrowed: bool) -> None:
     """The security log is sent whole, or its chains could not be verified."""
     if any(each.startswith(SECURITY_TYPE) for each in types) and (is_narrowed or types != (SECURITY_TYPE,)):
         reason = f"{SECURITY_TYPE} needs a webhook of its own, without other types, spaces or a chat"
-        raise Refusal("invalid-body", errors=[("/types", reason)])
+        raise ApiError("invalid-body", errors=[("/types", reason)])
 
 
 def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:
@@ -287,13 +287,13 @@ def _check_spaces(state: State, space_ids: tuple[str, ...]) -> None:
         if space_id not in state.spaces.by_id
     ]
     if errors:
-        raise Refusal("invalid-body", errors=errors)
+        raise ApiError("invalid-body", errors=errors)
 
 
-def _answer(context: RequestContext, outcome: Outcome) -> web.Response:
+def _respond(context: RequestContext, outcome: Outcome) -> web.Response:
     assert isinstance(outcome.result, Sink)
     assert outcome.result.webhook is not None
-    return json_answer(_view(context, outcome.result, outcome.result.webhook), context.index)
+    return json_response(_view(context, outcome.result, outcome.result.webhook), context.index)
 
 
 def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
@@ -302,7 +302,7 @@ def _with_secret(context: RequestContext, sink: Sink) -> WebhookWithSecretView:
         sink.id, sink.webhook.keys[0].name, context.services.replica.state
     )
     if secret is None:  # a retry after the secret file's line was removed
-        raise Refusal("signing-key-lost")
+        raise ApiError("signing-key-lost")
     view = _view(context, sink, sink.webhook)
     return WebhookWithSecretView(**msgspec.structs.asdict(view), secret=secret)
 

@@ -14,8 +14,8 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import Parameter, choice
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.closing_days.public_holidays import (
     HolidayYear,
@@ -42,28 +42,28 @@ _REGION_CHARACTERS = 50
 Change = Callable[[Space, SpaceRules], tuple[dict[str, Any], SpaceRules]]
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _parse_country(text: str) -> str:
     if len(text) != _COUNTRY_CHARACTERS or not text.isascii() or not text.isupper():
-        raise parameter_refusal("country", "must be a code of two letters such as RU")
+        raise parameter_error("country", "must be a code of two letters such as RU")
     return text
 
 
 def _parse_region(text: str) -> str:
     if len(text) > _REGION_CHARACTERS:
-        raise parameter_refusal("region", "is not a region of that country")
+        raise parameter_error("region", "is not a region of that country")
     return text
 
 
 def _parse_year(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) == 4 and FIRST_YEAR <= int(text) <= LAST_YEAR):
-        raise parameter_refusal("year", f"must be from {FIRST_YEAR} to {LAST_YEAR}")
+        raise parameter_error("year", f"must be from {FIRST_YEAR} to {LAST_YEAR}")
     return int(text)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/spaces/{space_id}/closures",
     "Import closed days or public holidays",
     {200: SpaceChangeView},
@@ -80,14 +80,14 @@ async def close_days(context: RequestContext, body: ClosuresBody) -> web.Respons
     """
     await require_admin(context)
     if (body.csv is None and body.file is None) == (body.country is None):
-        raise Refusal("invalid-body", errors=[("/csv", "give exactly one of `csv`, `file` and `country`")])
+        raise ApiError("invalid-body", errors=[("/csv", "give exactly one of `csv`, `file` and `country`")])
     if body.country is None:
         return await _close_by_table(context, body)
     if body.year is None:
-        raise Refusal("invalid-body", errors=[("/year", "is missing")])
+        raise ApiError("invalid-body", errors=[("/year", "is missing")])
     days = await holidays_of(body.country, body.region, body.year, body.language)
     if days is None:
-        raise Refusal("invalid-body", errors=[("/country", _UNKNOWN)])
+        raise ApiError("invalid-body", errors=[("/country", _UNKNOWN)])
     now_cell = context.services.replica.now_ms() // CELL_MS
     return await shape(context, body, _with_holidays(days, now_cell), warning=days.warning)
 
@@ -98,7 +98,7 @@ def _with_holidays(days: HolidayYear, now_cell: int) -> Change:
         special = sorted([*rules.special_days, *fresh], key=lambda each: each.first_day)
         if len(special) > MAX_SPECIAL_DAYS:
             detail = f"at most {MAX_SPECIAL_DAYS} date ranges can have special hours"
-            raise Refusal("invalid-body", errors=[("/year", detail)])
+            raise ApiError("invalid-body", errors=[("/year", detail)])
         return {}, replace(rules, special_days=tuple(special))
 
     return change
@@ -124,7 +124,7 @@ async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Re
     return await shape(context, body, change, account)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/holidays",
     "List public holidays, regions or countries",
     {200: HolidaysView},
@@ -163,13 +163,13 @@ async def holidays(context: RequestContext, _: None) -> web.Response:
     if year is None:
         found = await countries(country)
         if not found:
-            raise parameter_refusal("country", _UNKNOWN)
-        return json_answer(HolidaysView(found, []), context.index)
+            raise parameter_error("country", _UNKNOWN)
+        return json_response(HolidaysView(found, []), context.index)
     if country is None:
-        raise parameter_refusal("country", "is missing")
+        raise parameter_error("country", "is missing")
     days = await holidays_of(country, query.get("region", ""), year, query.get("language", "en"))
     if days is None:
-        raise parameter_refusal("country", _UNKNOWN)
+        raise parameter_error("country", _UNKNOWN)
     off = [HolidayView(on.isoformat(), name) for on, name in days.days]
     worked = [HolidayView(on.isoformat(), name) for on, name in days.working_days]
-    return json_answer(HolidaysView([], off, worked, days.warning), context.index)
+    return json_response(HolidaysView([], off, worked, days.warning), context.index)

@@ -15,7 +15,7 @@ from deskraft.api.core.local_time import (
     grid_for,
     zone_of,
 )
-from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.serializers import Status
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.imports import attendees
@@ -136,7 +136,7 @@ def cell_of(space: Space, row: Row, column: str, moment: datetime) -> int:
         if moment.tzinfo is not None:
             return cell_of_instant(moment)
         return cell_of_local(space, moment.date(), moment.time())
-    except Refusal as refusal:
+    except ApiError as refusal:
         raise row.error(column, refusal.code, refusal.detail or KINDS[refusal.code].title, "") from None
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import date
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.table import Row, tidy
@@ -35,7 +35,7 @@ def plan_closures(
         days = _days(row, rules)
         try:
             after = rules_with_days(days, rules)
-        except Refusal as refusal:
+        except ApiError as refusal:
             detail = "; ".join(f"{pointer[1:]} {reason}" for pointer, reason in refusal.errors)
             name = refusal.errors[0][0][1:] if refusal.errors else "first"
             raise row.error(name, refusal.code, detail or refusal.detail, "") from None

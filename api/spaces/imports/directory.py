@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from deskraft.api.auth.login_names import canonical_login
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
@@ -77,7 +77,7 @@ def user_by_login(state: State, login: str) -> User | None:
     """The account with this login, in any case."""
     try:
         return state.user_by_login_key(canonical_login(login)[1]) if login else None
-    except Refusal:
+    except ApiError:
         return None
 
 

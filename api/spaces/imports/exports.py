@@ -16,10 +16,10 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import status_at
-from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_answer
+from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_response
 from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
 from deskraft.api.spaces.imports import assignments, attendees
 from deskraft.api.spaces.imports.directory import seats_of
@@ -56,10 +56,10 @@ WHAT = replace(choice("what", tuple(COLUMNS), "Which table."), required=True)
 FORMAT = choice("format", ("csv", "xlsx"), "`csv` when left out.")
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/export",
     "Export people, seats, bookings, closures or fixed desks as CSV or .xlsx",
     {200: str},
@@ -74,7 +74,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     what, space_id = context.query["what"], context.query.get("space_id")
     if space_id is not None and space_id not in state.spaces.by_id:
-        raise Refusal("unknown-space")
+        raise ApiError("unknown-space")
     spaces = [each for each in state.spaces.by_id.values() if space_id in (None, each.id)]
     rows: list[Cells] = []
     with context.services.concurrency.report():
@@ -84,8 +84,8 @@ async def export(context: RequestContext, _: None) -> web.Response:
                 detail = (
                     f"The export has more than {MAX_EXPORTED} rows. Limit it to one space or to fewer days."
                 )
-                raise Refusal("report-too-large", detail, members={"limit": MAX_EXPORTED})
-        return await table_answer(context, what, COLUMNS[what], rows)
+                raise ApiError("report-too-large", detail, extra_fields={"limit": MAX_EXPORTED})
+        return await table_response(context, what, COLUMNS[what], rows)
 
 
 async def _people(context: RequestContext, state: State, _: list[Space]) -> AsyncIterator[Cells]:
@@ -96,9 +96,9 @@ async def _people(context: RequestContext, state: State, _: list[Space]) -> Asyn
             user = state.accounts.users[user_id]
             if not is_wanted(user, state, query.get("search"), query.get("role"), query.get("blocked")):
                 continue
-            standing = state.accounts.standings.get(user_id)
-            groups, staff_of, blocked = ((), (), False) if standing is None else (
-                standing.groups, standing.staff_of, standing.blocked_at_ms > 0
+            account_status = state.accounts.statuses.get(user_id)
+            groups, staff_of, blocked = ((), (), False) if account_status is None else (
+                account_status.groups, account_status.staff_of, account_status.blocked_at_ms > 0
             )  # fmt: skip
             made = instant_of_ms(user.created_at_ms).isoformat()
             rights = user.role, ",".join(groups), ",".join(staff_of), _yes(blocked)

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.core.people import tidy_name
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.table import Row
@@ -53,7 +53,7 @@ def plan_people(state: State, rows: Iterable[Row], now_ms: int) -> Plan:
 def _person(row: Row, groups: dict[str, str], blocked: bool, now_ms: int) -> NewPerson:
     try:
         login, login_key = canonical_login(row.get("login"))
-    except Refusal as refusal:
+    except ApiError as refusal:
         raise row.error("login", refusal.code, refusal.detail) from None
     return NewPerson(uuid7(now_ms), login, login_key, _groups(row, groups), blocked, _display_name(row))
 
@@ -95,7 +95,7 @@ def _warn_of_what_is_left(
     state: State, ledger: Ledger, row: Row, person: NewPerson, blocked: bool | None
 ) -> None:
     user = state.user_by_login_key(person.login_key)
-    standing = (user and state.accounts.standings.get(user.id)) or AccountStatus("")
+    account_status = (user and state.accounts.statuses.get(user.id)) or AccountStatus("")
     role = row.get("role")
     if role and meaning("role", role) is None and (user is None or user.role != role.casefold()):
         detail = (
@@ -103,15 +103,15 @@ def _warn_of_what_is_left(
         )
         ledger.warn(row, "role", "role-not-imported", detail, person.login)
     staff_of = row.get("staff_of")
-    if staff_of and meaning("flag", staff_of) != "no" and staff_of != ",".join(standing.staff_of):
+    if staff_of and meaning("flag", staff_of) != "no" and staff_of != ",".join(account_status.staff_of):
         detail = f"{person.login} is not made staff of {staff_of[:100]}: an import never does that"
         ledger.warn(row, "staff_of", "staff-not-imported", detail, person.login)
     if user is None:
         return
     differences = {
         "display_name": person.display_name not in ("", user.display_name),
-        "groups": not set(person.groups) <= set(standing.groups),
-        "blocked": blocked not in (None, standing.blocked_at_ms > 0),
+        "groups": not set(person.groups) <= set(account_status.groups),
+        "blocked": blocked not in (None, account_status.blocked_at_ms > 0),
     }
     if different := [name for name, differs in differences.items() if differs]:
         detail = f"{person.login} has an account already, which stays as it is; not imported: {', '.join(different)}"

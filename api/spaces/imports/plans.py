@@ -69,7 +69,7 @@ class Ledger:
     def is_switched_off(self, row: Row, name: str) -> bool | None:
         """Whether an account is blocked or a seat retired, by the flag `name`, "active" or "status"; None if the row does not say."""
         active = row.flag("active")
-        said = [row.flag(name), None if active is None else not active]
+        flags = [row.flag(name), None if active is None else not active]
         if status := row.get("status"):
             usable = meaning("usable", status)
             if usable is None:
@@ -79,8 +79,8 @@ class Ledger:
                     "status-ignored",
                     f"the status {shortened(status)!r} is not known, and has no effect",
                 )
-            said.append(None if usable is None else usable == "no")
-        return None if all(each is None for each in said) else any(said)
+            flags.append(None if usable is None else usable == "no")
+        return None if all(each is None for each in flags) else any(flags)
 
     def extend(self, later: Ledger) -> None:
         """Add the account of further rows."""
@@ -96,7 +96,7 @@ class Ledger:
 
     def preview(self, table: Table, result: Imported, actions: list[str]) -> ImportView:
         """The answer to a dry run. `actions` are the state machine's verdicts on `sent`."""
-        judged = [
+        checked = [
             replace(row, action=action)
             for row, action in zip(self.sent, actions, strict=True)
             if action in (ADDED, CHANGED, UNCHANGED)
@@ -104,7 +104,7 @@ class Ledger:
         unchanged = result.unchanged + sum(row.action == UNCHANGED for row in self.settled)
         return ImportView(
             True, table.row_count, result.added, result.changed, unchanged, len(self._skipped()), self.as_guests,
-            first_lines([*self.errors, *self.refusals(result)]), table.reading(), first_rows([*judged, *self.settled]),
+            first_lines([*self.errors, *self.refusals(result)]), table.reading(), first_rows([*checked, *self.settled]),
             first_lines(self.warnings),
         )  # fmt: skip
 

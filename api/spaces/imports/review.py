@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.spaces.imports import attendees, history
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
@@ -121,7 +121,7 @@ class Review:
     async def check_rows(
         self, batches: Iterable[list[Row]], checked: Callable[[int], None] = lambda _: None
     ) -> None:
-        """A batch has all rows of its people, or of its spaces' seats. `checked` gets the size of each. Raises `Refusal`."""
+        """A batch has all rows of its people, or of its spaces' seats. `checked` gets the size of each. Raises `ApiError`."""
         check = {"people": self._check_people, "seats": self._check_seats, "bookings": self._check_bookings}[
             self.what
         ]
@@ -233,7 +233,7 @@ class Review:
         state = self._replica.state
         plan = plan_people(state, rows, self._replica.now_ms())
         assert isinstance(plan.command, ImportPeople)
-        actions = rules.judge_people(state, plan.command, self._accounts)
+        actions = rules.check_people_rows(state, plan.command, self._accounts)
         for row, person, action in zip(plan.ledger.sent, plan.command.people, actions, strict=True):
             if action == ADDED:
                 self._entries.append(Entry(row.line, person))
@@ -244,10 +244,10 @@ class Review:
         plan = plan_seats(state, rows, self._directory)
         assert isinstance(plan.command, ImportSeats)
         if not fits_one_entry(plan.command):
-            raise Refusal(
+            raise ApiError(
                 "body-too-large", "There is too much text in the seats of one space for one import."
             )
-        actions = rules.judge_seats(state, plan.command)
+        actions = rules.check_seat_rows(state, plan.command)
         if ADDED in actions or CHANGED in actions:
             self._entries += [Entry(rows[0].line, each) for each in plan.command.spaces]
         self._account(plan.ledger, actions)
@@ -272,9 +272,9 @@ class Review:
 
         plan = plan_bookings(state, rows, self._directory, now_ms, take_past if self._with_history else None)
         assert isinstance(plan.command, ImportBookings)
-        actions = rules.judge_bookings(state, ApplyContext(state.index, now_ms), plan.command)
+        actions = rules.check_booking_rows(state, ApplyContext(state.index, now_ms), plan.command)
         if isinstance(actions, str):
-            raise Refusal(actions)
+            raise ApiError(actions)
         meetings = {each.booking_id: each for each in plan.command.meetings}
         for at, (row, item) in enumerate(zip(plan.ledger.sent, plan.command.items, strict=True)):
             want = item.want

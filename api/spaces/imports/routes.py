@@ -12,11 +12,11 @@ from typing import cast
 
 from aiohttp import web
 
-from deskraft.api.auth.handlers import MAX_RESOLUTIONS, execute_resolved, refusal_of, require_admin
+from deskraft.api.auth.handlers import MAX_RESOLUTIONS, error_of, execute_resolved, require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import KINDS, Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import KINDS, ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.imports.assignments import plan_assignments
 from deskraft.api.spaces.imports.bookings import plan_bookings
@@ -61,10 +61,10 @@ MAX_ARCHIVED_COMPARED = (
 )
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/import",
     "Import people, seats, bookings or fixed desks",
     {200: ImportView},
@@ -86,14 +86,16 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     except TableRefusedError as refusal:
         if not dry_run:
             raise
-        return json_answer(ImportView(True, 0, 0, 0, 0, 0, 0, refusal.lines, refusal.reading), context.index)
+        return json_response(
+            ImportView(True, 0, 0, 0, 0, 0, 0, refusal.lines, refusal.reading), context.index
+        )
     if body.history and body.what == "bookings":
         return await _with_history(context, body, table, rows, dry_run=dry_run)
     now_ms, directory = context.services.replica.now_ms(), Directory(body.space_id)
     plans = [await _in_turns(context, body, rows, directory, now_ms)]
     if dry_run:
-        actions = judge(context, plans[0].command)
-        return json_answer(plans[0].ledger.preview(table, imports.summary(actions), actions), context.index)
+        actions = check_rows(context, plans[0].command)
+        return json_response(plans[0].ledger.preview(table, imports.summary(actions), actions), context.index)
     fresh = True
 
     def command(state: State) -> ImportCommand | ImportAssignments:
@@ -107,10 +109,10 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
 
     outcome = await execute_resolved(context, body, command, "not-found")
     if not isinstance(outcome.result, Imported):
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     if outcome.code == "import-refused":
         raise TableRefusedError(plans[0].ledger.refusals(outcome.result), table.reading())
-    return json_answer(plans[0].ledger.report(table, outcome.result), outcome.index)
+    return json_response(plans[0].ledger.report(table, outcome.result), outcome.index)
 
 
 async def _with_history(
@@ -127,7 +129,7 @@ async def _with_history(
             review.errors.append(LineView(1, "too-much-history", detail))
         await review.finish()
         if dry_run:
-            return json_answer(review.preview(table.row_count, table.reading()), context.index)
+            return json_response(review.preview(table.row_count, table.reading()), context.index)
         if review.errors:
             raise TableRefusedError(review.errors, table.reading())
         command, entries = review.command(list(review.entries()))
@@ -143,7 +145,7 @@ async def _with_history(
             break
     result = outcome.result
     if not isinstance(result, Imported):
-        raise refusal_of(context, outcome)
+        raise error_of(context, outcome)
     if result.refused:
         # A repeated request gets the first refusal, whose rows may be numbered differently.
         lines = [
@@ -151,26 +153,26 @@ async def _with_history(
             for at, code in result.refused
         ]
         raise TableRefusedError(lines, table.reading())
-    return json_answer(
+    return json_response(
         review.report(table.row_count, table.reading(), result.added, result.changed), outcome.index
     )
 
 
 def _bounded(command: ImportCommand | ImportAssignments) -> ImportCommand | ImportAssignments:
     if not fits_one_entry(command):
-        raise Refusal(
+        raise ApiError(
             "body-too-large", "There is too much text in the table for one request: send it as an import job."
         )
     return command
 
 
-class TableRefusedError(Refusal):
+class TableRefusedError(ApiError):
     """`import-refused`, with the wrong lines and, if a header was found, how the file was read."""
 
     def __init__(self, lines: Iterable[LineView], reading: ReadingView | None) -> None:
         self.lines, self.reading = first_lines(lines), reading
         super().__init__(
-            "import-refused", members={"lines": self.lines, **({"reading": reading} if reading else {})}
+            "import-refused", extra_fields={"lines": self.lines, **({"reading": reading} if reading else {})}
         )
 
 
@@ -194,20 +196,22 @@ async def read_table(body: ImportBody | BalancesBody | ClosuresBody, what: What)
     return await asyncio.to_thread(read)
 
 
-def judge(context: RequestContext, command: ImportCommand | ImportAssignments) -> list[str]:
+def check_rows(context: RequestContext, command: ImportCommand | ImportAssignments) -> list[str]:
     """What the state machine would do with each item of a command now: an action, or the code of a refusal."""
     state = context.services.replica.state
     if isinstance(command, ImportPeople):
-        return imports.judge_people(state, command)
+        return imports.check_people_rows(state, command)
     if isinstance(command, ImportSeats):
-        return imports.judge_seats(state, command)
+        return imports.check_seat_rows(state, command)
     if isinstance(command, ImportAssignments):
-        return importing.judge(state, ApplyContext(state.index, context.services.replica.now_ms()), command)
-    actions = imports.judge_bookings(
+        return importing.check_rows(
+            state, ApplyContext(state.index, context.services.replica.now_ms()), command
+        )
+    actions = imports.check_booking_rows(
         state, ApplyContext(state.index, context.services.replica.now_ms()), command
     )
     if isinstance(actions, str):
-        raise Refusal(actions)
+        raise ApiError(actions)
     return actions
 
 

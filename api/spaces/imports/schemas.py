@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from msgspec import UNSET, Meta, UnsetType, field
 
 from deskraft.api.core.bodies import Body, Name
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.reader.decoding import is_encoding
 from deskraft.api.spaces.imports.reader.table import Options
 from deskraft.api.spaces.imports.reader.times import Order
@@ -15,7 +15,7 @@ from deskraft.api.spaces.spaces.schemas import ConsentBody
 
 MAX_FILE_BYTES = 1024 * 1024  # of a file that is imported in one request
 MAX_IMPORT_BYTES = 1536 * 1024  # of the body that has it in base64
-MAX_PIECE_BODY_BYTES = 768 * 1024  # of a body with a piece of an import job's file
+MAX_CHUNK_BODY_BYTES = 768 * 1024  # of a body with a chunk of an import job's file
 MAX_MAPPED_COLUMNS = 200  # in `columns` of an import
 
 Text = Annotated[
@@ -120,15 +120,17 @@ class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
 
 
 def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:
-    """The table that a body has. Raises `Refusal` unless it has exactly one."""
+    """The table that a body has. Raises `ApiError` unless it has exactly one."""
     sources = [each for each in (body.file, body.csv) if isinstance(each, bytes | str)]
     if len(sources) != 1:
-        raise Refusal("invalid-body", errors=[("/csv", "give exactly one of `csv` and `file`")])
+        raise ApiError("invalid-body", errors=[("/csv", "give exactly one of `csv` and `file`")])
     return sources[0]
 
 
 def options_of(body: ImportBody | BalancesBody | ImportJobBody | ClosuresBody) -> Options:
-    """How a body wants its table read. Raises `Refusal`."""
+    """How a body wants its table read. Raises `ApiError`."""
     if body.encoding and not is_encoding(body.encoding):
-        raise Refusal("invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")])
+        raise ApiError(
+            "invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")]
+        )
     return Options(body.columns, body.date_order, body.encoding, body.sheet)

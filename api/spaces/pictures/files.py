@@ -1,6 +1,6 @@
 """Detects the format of uploaded images and strips everything that is not needed to display them.
 
-PNG, JPEG and WebP are runs of labelled pieces. Only those are kept that make up the picture: no places and cameras (EXIF, XMP), no comments,
+PNG, JPEG and WebP are runs of labelled chunks. Only those are kept that make up the picture: no places and cameras (EXIF, XMP), no comments,
 thumbnails, profiles or animation, nothing behind the end. So no script can hide in one, and none is decoded here: that is for the reader's
 browser, which the sides of the picture are bounded for. SVG is not taken, because it is a document that can do things; the page turns it into a
 picture before it is sent.
@@ -66,12 +66,12 @@ def _png(data: bytes) -> Picture:
     while kind != b"IEND":
         length = int.from_bytes(_taken(data, at, at + 4), "big")
         kind = _taken(data, at + 4, at + 8)
-        piece = _taken(data, at, at + 12 + length)
+        chunk = _taken(data, at, at + 12 + length)
         if kind == b"IHDR":
-            sides = int.from_bytes(piece[8:12], "big"), int.from_bytes(piece[12:16], "big")
+            sides = int.from_bytes(chunk[8:12], "big"), int.from_bytes(chunk[12:16], "big")
         if kind in _PNG_KEPT:
-            kept.append(piece)
-        at += len(piece)
+            kept.append(chunk)
+        at += len(chunk)
     return Picture("image/png", *sides, b"".join(kept))
 
 
@@ -110,19 +110,19 @@ def _end_of_scan(data: bytes, at: int) -> int:
 
 
 def _webp(data: bytes) -> Picture:
-    pieces = dict.fromkeys(_WEBP_KEPT, b"")
+    chunks = dict.fromkeys(_WEBP_KEPT, b"")
     for kind, body in _riff(data):
         if kind in (b"ANIM", b"ANMF"):
             raise NotAPictureError("is animated")
-        if kind in pieces:
-            pieces[kind] = body
-    wide, lossy, exact = pieces[b"VP8X"], pieces[b"VP8 "], pieces[b"VP8L"]
+        if kind in chunks:
+            chunks[kind] = body
+    wide, lossy, exact = chunks[b"VP8X"], chunks[b"VP8 "], chunks[b"VP8L"]
     if wide:
         sides = (
             1 + int.from_bytes(_taken(wide, 4, 7), "little"),
             1 + int.from_bytes(_taken(wide, 7, 10), "little"),
         )
-        pieces[b"VP8X"] = bytes([wide[0] & _WEBP_ALPHA]) + wide[1:]
+        chunks[b"VP8X"] = bytes([wide[0] & _WEBP_ALPHA]) + wide[1:]
     elif lossy:
         low = _taken(lossy, 6, 10)
         sides = int.from_bytes(low[:2], "little") & 0x3FFF, int.from_bytes(low[2:], "little") & 0x3FFF
@@ -133,7 +133,7 @@ def _webp(data: bytes) -> Picture:
         raise IndexError
     kept = b"".join(
         kind + len(body).to_bytes(4, "little") + body + bytes(len(body) % 2)
-        for kind, body in pieces.items()
+        for kind, body in chunks.items()
         if body
     )
     return Picture("image/webp", *sides, b"RIFF" + (4 + len(kept)).to_bytes(4, "little") + b"WEBP" + kept)

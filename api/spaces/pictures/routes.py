@@ -8,12 +8,12 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
-from deskraft.api.auth.handlers import execute_resolved, path_id, refusal_of, require_admin, submit
+from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.endpoint import Parameter
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import content_answer, empty_answer, json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import content_response, empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.pictures.files import NotAPictureError, Picture, cleaned
@@ -65,12 +65,12 @@ class PicturePartBody(Body, frozen=True):
     ]  # fmt: skip
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _parse_floor(text: str) -> str:
     if len(text) > MAX_TITLE_CHARACTERS:
-        raise parameter_refusal("floor", f"must have {MAX_TITLE_CHARACTERS} characters at most")
+        raise parameter_error("floor", f"must have {MAX_TITLE_CHARACTERS} characters at most")
     return text
 
 
@@ -90,7 +90,7 @@ REVISION = Parameter(
 )
 
 
-@CALLS.put(
+@ROUTES.put(
     "/api/v1/admin/spaces/{space_id}/picture",
     "Set a floor plan image",
     {204: None},
@@ -107,25 +107,25 @@ async def put(context: RequestContext, body: PictureBody) -> web.Response:
     The body has to arrive within two seconds. Over a slow connection, upload the file in parts and name them in `parts`.
     """
     state, _user = await require_admin(context)  # the log would refuse others too, and keep their pictures
-    made: PutPicture | Refusal
+    made: PutPicture | ApiError
     try:
         made = await _command_for(context, state, body)
-    except Refusal as refusal:
+    except ApiError as refusal:
         made = refusal
 
     def build_command(_: State) -> PutPicture:
         # Raised here, a refusal gives way to the first answer when the request is a retry whose parts are already discarded.
-        if isinstance(made, Refusal):
+        if isinstance(made, ApiError):
             raise made
         return made
 
     outcome = await execute_resolved(context, body, build_command, "unknown-space")
     if not outcome.ok:
-        raise refusal_of(context, outcome)
-    return empty_answer(outcome.index)
+        raise error_of(context, outcome)
+    return empty_response(outcome.index)
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/picture-parts",
     "Upload a part of a floor plan image",
     {200: PicturePartView},
@@ -138,60 +138,60 @@ async def add_part(context: RequestContext, body: PicturePartBody) -> web.Respon
     """Parts that no image uses are deleted after an hour, or when newer ones need the room."""
     await require_admin(context)
     outcome = await submit(context, AddPicturePart(body.content), body)
-    return json_answer(PicturePartView(part_id(body.content)), outcome.index)
+    return json_response(PicturePartView(part_id(body.content)), outcome.index)
 
 
 async def _uploaded_picture(state: State, body: PictureBody) -> Picture:
-    """The image that a body holds or names, without its metadata. Raises `Refusal`."""
+    """The image that a body holds or names, without its metadata. Raises `ApiError`."""
     pointer, stored = "/parts" if body.parts else "/content", state.spaces.picture_parts
     if bool(body.content) == bool(body.parts):
-        raise Refusal("invalid-body", errors=[(pointer, "give either content or parts")])
+        raise ApiError("invalid-body", errors=[(pointer, "give either content or parts")])
     if not stored.keys() >= set(body.parts):
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[(pointer, "has an unknown or expired part; upload the file again")]
         )
     try:
         data = body.content or b"".join(stored[each].content for each in body.parts)
         picture = await asyncio.to_thread(cleaned, data)
     except NotAPictureError as error:
-        raise Refusal("invalid-body", errors=[(pointer, str(error))]) from None
+        raise ApiError("invalid-body", errors=[(pointer, str(error))]) from None
     if len(picture.content) > MAX_LARGE_PICTURE_BYTES:
         detail = f"has {len(picture.content)} bytes; the limit is {MAX_LARGE_PICTURE_BYTES}"
-        raise Refusal("invalid-body", errors=[(pointer, detail)])
+        raise ApiError("invalid-body", errors=[(pointer, detail)])
     return picture
 
 
 async def _command_for(context: RequestContext, state: State, body: PictureBody) -> PutPicture:
-    """The command that sets the image. The parts of a large one are stored first, each by a log entry of its own. Raises `Refusal`."""
+    """The command that sets the image. The parts of a large one are stored first, each by a log entry of its own. Raises `ApiError`."""
     space_id, floor = _space_in_path(context), context.query.get("floor", "")
     media_type, width, height, content = await _uploaded_picture(state, body)
     if space_id not in state.spaces.by_id:
-        raise Refusal("unknown-space")
+        raise ApiError("unknown-space")
     if not has_room(state, space_id, floor, len(content)):
         limits = f"{MAX_PICTURES} images and {MAX_ALL_PICTURES_BYTES >> 20} MiB"
-        raise Refusal("too-many-pictures", f"All plans together may have {limits}. Remove an image first.")
+        raise ApiError("too-many-pictures", f"All plans together may have {limits}. Remove an image first.")
     parts: list[str] = []
     if len(content) > MAX_PICTURE_BYTES or max(width, height) > MAX_PICTURE_PIXELS:
         identity, now_ms = context.identity(), context.services.replica.now_ms()
         for start in range(0, len(content), MAX_PICTURE_BYTES):
-            piece = content[start : start + MAX_PICTURE_BYTES]
-            parts.append(part_id(piece))
+            chunk = content[start : start + MAX_PICTURE_BYTES]
+            parts.append(part_id(chunk))
             known = state.spaces.picture_parts.get(parts[-1])
             if (
                 known is None or known.at_ms + UNUSED_PICTURE_PART_MS // 2 < now_ms
             ):  # an old one might expire meanwhile
                 outcome = await context.execute(
-                    AddPicturePart(piece), scope=identity.user_id, key=None, body=body, session_id=identity.session_id
+                    AddPicturePart(chunk), scope=identity.user_id, key=None, body=body, session_id=identity.session_id
                 )  # fmt: skip
                 if not outcome.ok:
-                    raise refusal_of(context, outcome)
+                    raise error_of(context, outcome)
         content = b""
     return PutPicture(
         space_id, floor, media_type, width, height, body.units, content, tuple(parts), body.parts
     )
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/spaces/{space_id}/picture",
     "Remove a floor plan image",
     {204: None},
@@ -201,10 +201,10 @@ async def _command_for(context: RequestContext, state: State, body: PictureBody)
 async def remove(context: RequestContext, _: None) -> web.Response:
     command = RemovePicture(_space_in_path(context), context.query.get("floor", ""))
     outcome = await submit(context, command, EmptyBody())
-    return empty_answer(outcome.index)
+    return empty_response(outcome.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/picture",
     "Get a floor plan image",
     {200: str},
@@ -220,10 +220,10 @@ async def show(context: RequestContext, _: None) -> web.Response:
     space_id = context.request.match_info["space_id"]
     picture = state.spaces.pictures.get(space_id, {}).get(context.query.get("floor", ""))
     if picture is None or is_retired(state, space_id):
-        raise Refusal("not-found")
+        raise ApiError("not-found")
     extra = (("ETag", f'"{picture.revision}"'), ("Content-Security-Policy", _UNSEEN))
-    answer = content_answer(
-        b"".join(state.spaces.pieces_of(picture)), picture.media_type, context.index, extra=extra
+    answer = content_response(
+        b"".join(state.spaces.chunks_of(picture)), picture.media_type, context.index, extra=extra
     )
     if context.query.get("revision") == picture.revision:
         answer.headers["Cache-Control"] = "public, max-age=31536000, immutable"

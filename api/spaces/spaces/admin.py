@@ -16,17 +16,17 @@ from typing import Any
 from aiohttp import web
 from msgspec import UNSET, structs
 
-from deskraft.api.auth.handlers import execute_resolved, refusal_of, require_admin
+from deskraft.api.auth.handlers import error_of, execute_resolved, require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import Body
 from deskraft.api.core.endpoint import choice
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, zone_of
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import booking_view, etag, is_retired, seat_view, space_etag, space_view
-from deskraft.api.spaces.spaces.closures import MAX_JUDGED_DAYS, closing_of, offsets_for, windows_of_line
+from deskraft.api.spaces.spaces.closures import MAX_CHECKED_DAYS, closing_of, offsets_for, windows_of_line
 from deskraft.api.spaces.spaces.lookup import known_seat_id, named_seats
 from deskraft.api.spaces.spaces.patch import (
     details_after,
@@ -53,9 +53,9 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.inventory.rules import (
     affected_by_seats,
+    check_seat_changes,
     deletable_seats,
     is_space_deletable,
-    why_not_seats,
 )
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
@@ -100,10 +100,10 @@ CHANGE_PROBLEMS = (
     "change-too-wide",
     *_PROBLEMS,
 )
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/spaces",
     "List all spaces, including retired spaces and seats",
     {200: ManagedSpacesView},
@@ -113,10 +113,10 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     reader_id = context.identity().user_id
     views = [pre_encoded(_managed_view(space, state, reader_id)) async for space in paced_spaces(state)]
-    return json_answer(ManagedSpacesView(views, None), context.index)
+    return json_response(ManagedSpacesView(views, None), context.index)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/admin/spaces/{space_id}",
     "Get a space, including its retired seats",
     {200: ManagedSpaceView},
@@ -126,12 +126,12 @@ async def get(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     space = state.spaces.by_id.get(_space_id(context))
     if space is None:
-        raise Refusal("not-found", "There is no such space.")
+        raise ApiError("not-found", "There is no such space.")
     view = _managed_view(space, state, context.identity().user_id)
-    return json_answer(view, context.index, extra=(space_etag(view.space, more_seats=view.retired_seats),))
+    return json_response(view, context.index, extra=(space_etag(view.space, more_seats=view.retired_seats),))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/spaces",
     "Create a space",
     {201: SpaceChangeView},
@@ -149,16 +149,16 @@ async def get(context: RequestContext, _: None) -> web.Response:
     },
 )
 async def create(context: RequestContext, body: NewSpaceBody) -> web.Response:
-    _sound_zone(body.timezone, "/timezone")
+    _valid_zone(body.timezone, "/timezone")
     if body.id is UNSET:
         await require_admin(context)  # the id is chosen from an up-to-date list
     outcome = await execute_resolved(
         context, body, lambda state: CreateSpace(new_space(body, state)), "not-found"
     )
-    return _answer(context, outcome, status=201)
+    return _respond(context, outcome, status=201)
 
 
-@CALLS.patch(
+@ROUTES.patch(
     "/api/v1/admin/spaces/{space_id}",
     "Change a space",
     {200: SpaceChangeView},
@@ -172,13 +172,13 @@ async def revise(context: RequestContext, body: SpaceChangeBody) -> web.Response
     """Omitted fields stay as they are. If bookings are affected, repeat the request with the token from `affected-changed`."""
     zone = body.timezone
     if isinstance(zone, str):
-        _sound_zone(zone, "/timezone")
+        _valid_zone(zone, "/timezone")
     return await shape(
         context, body, lambda space, rules: (_given(body, space), merged_rules(body, space, rules))
     )
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/spaces/{space_id}/days",
     "Set the hours of some dates",
     {200: SpaceChangeView},
@@ -196,7 +196,7 @@ async def set_days(context: RequestContext, body: DaysBody) -> web.Response:
     return await shape(context, body, lambda space, rules: ({}, rules_with_days(body, rules)))
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/spaces/{space_id}/seats",
     "Add a seat",
     {201: SpaceChangeView},
@@ -223,7 +223,7 @@ async def add_seat(context: RequestContext, body: NewSeatBody) -> web.Response:
     return await change_or_preview(context, body, make, status=201)
 
 
-@CALLS.patch(
+@ROUTES.patch(
     "/api/v1/admin/spaces/{space_id}/seats/{seat_id}",
     "Change a seat",
     {200: SpaceChangeView},
@@ -305,7 +305,7 @@ async def change_or_preview(
     )
     if outcome.code == "affected-changed":
         raise _affected(context, make)
-    return _answer(context, outcome, status=status, table=table(), warning=warning)
+    return _respond(context, outcome, status=status, table=table(), warning=warning)
 
 
 def _reviewed(context: RequestContext, state: State, command: Command | None) -> Command | None:
@@ -329,27 +329,27 @@ def _scans_much(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> b
     if not isinstance(command, ReviseSpace) or command.offsets is None:
         return False
     seats = taken_days(state, command.space_id)
-    return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_JUDGED_DAYS
+    return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_CHECKED_DAYS
 
 
 async def _dry_run(context: RequestContext, make: Make, table: Account, warning: str) -> web.Response:
     state, _user = await require_admin(context)
     command = make(state)
     if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats):
-        raise Refusal("not-found", "There is no such space or seat.")
+        raise ApiError("not-found", "There is no such space or seat.")
     space_id = command.details.space_id if isinstance(command, PutSeat) else command.space_id
     seat_id = command.details.seat_id if isinstance(command, PutSeat) else None
     revision = state.spaces.by_id[space_id].revision
     if command.base_revision != revision:
-        raise Refusal("revision-changed")
-    if isinstance(command, ChangeSeats) and (code := why_not_seats(state, command)) is not None:
-        raise Refusal(code)
+        raise ApiError("revision-changed")
+    if isinstance(command, ChangeSeats) and (code := check_seat_changes(state, command)) is not None:
+        raise ApiError(code)
     touched = _touched(state, command)
     view = SpaceChangeView(
         True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state),
         table(), warning,
     )  # fmt: skip
-    return json_answer(view, context.index)
+    return json_response(view, context.index)
 
 
 def _touched(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> list[Booking]:
@@ -360,7 +360,7 @@ def _touched(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> list
     return affected_by_revision(state, command, state.now_ms) or []
 
 
-def _answer(
+def _respond(
     context: RequestContext,
     outcome: Outcome,
     status: int = 200,
@@ -376,26 +376,26 @@ def _answer(
         extra = [etag(change.revision)]
         if status == 201:
             extra.append(("Location", f"/api/v1/admin/spaces/{change.space_id}"))
-        return json_answer(view, outcome.index, status=status, extra=extra)
+        return json_response(view, outcome.index, status=status, extra=extra)
     if outcome.code == "rules-changed" and "If-Match" in context.request.headers:
-        raise Refusal("revision-changed")
+        raise ApiError("revision-changed")
     if outcome.code in ("unknown-space", "unknown-seat"):
-        raise Refusal("not-found", "There is no such space or seat.")
-    raise refusal_of(context, outcome)
+        raise ApiError("not-found", "There is no such space or seat.")
+    raise error_of(context, outcome)
 
 
-def _affected(context: RequestContext, make: Make) -> Refusal:
+def _affected(context: RequestContext, make: Make) -> ApiError:
     """The refusal of a change that touches other bookings than it named, with the list of this moment."""
     state = context.services.replica.state
     command = make(state)
     assert isinstance(command, ReviseSpace | PutSeat | ChangeSeats)
-    return affected_refusal(state, _touched(state, command))
+    return affected_error(state, _touched(state, command))
 
 
-def affected_refusal(state: State, touched: Sequence[Booking]) -> Refusal:
+def affected_error(state: State, touched: Sequence[Booking]) -> ApiError:
     """The refusal that lists the bookings which a change affects, with the token for the consent."""
     view = AffectedView(len(touched), token_of(touched), state.index, _listed(touched, state))
-    return Refusal("affected-changed", members={"affected": view})
+    return ApiError("affected-changed", extra_fields={"affected": view})
 
 
 def _listed(touched: Sequence[Booking], state: State) -> list[Any]:
@@ -430,11 +430,11 @@ def _space_id(context: RequestContext) -> str:
     return context.request.match_info["space_id"]
 
 
-def _sound_zone(name: str, pointer: str) -> str:
+def _valid_zone(name: str, pointer: str) -> str:
     try:
         zone_of(name)
     except UnknownZoneError:
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[(pointer, "is not an IANA time zone such as Europe/Moscow")]
         ) from None
     return name

@@ -1,10 +1,10 @@
 """A space on one local day: which slot of which seat is free.
 
-This is the most requested view, so it is built from cached pieces: the head, one piece for each block of BLOCK_SEATS seats, and the tail.
-A piece is encoded, hashed and compressed once (`JoinedContent`). A booking rebuilds only the block of its seat, and a reader's own
+This is the most requested view, so it is built from cached chunks: the head, one chunk for each block of BLOCK_SEATS seats, and the tail.
+A chunk is encoded, hashed and compressed once (`JoinedContent`). A booking rebuilds only the block of its seat, and a reader's own
 bookings only their blocks. What limits forbid the reader is in the tail (`reader_limits.py`).
 
-Whatever makes a row differ between readers must be in `Viewer`, or be keyed by seat as `mine` is: both are part of a piece's cache key.
+Whatever makes a row differ between readers must be in `Viewer`, or be keyed by seat as `mine` is: both are part of a chunk's cache key.
 Whatever else a row shows must change either the seat's occupancy bits, the space's assignments or its revision.
 
 A slot is `past` once it has begun, booked or not; else `mine` or `taken`, by a booking or as a fixed desk; else `closed` while the seat is out of
@@ -21,7 +21,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from deskraft.api.core.content import Content, JoinedContent, KeptAnswers
+from deskraft.api.core.content import Content, JoinedContent, ResponseCache
 from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
 from deskraft.api.spaces.spaces.reader_limits import limits_json
 from deskraft.statemachine.accounts.users.model import ERASED
@@ -36,7 +36,7 @@ from deskraft.statemachine.store.occupancy import SeatDays
 
 MAX_REMEMBERED_PAGES = 512  # beyond it: day pages are rebuilt
 MAX_REMEMBERED_ROWS = 4_096  # of all pages; some megabytes
-# A reader's own longer day is joined for each request: a few of them would evict the shared pieces.
+# A reader's own longer day is joined for each request: a few of them would evict the shared chunks.
 MAX_PERSONAL_BYTES = 32_000
 BLOCK_SEATS = 32
 CHANGES_PER_SEAT = (
@@ -148,7 +148,9 @@ class DayPage:
             and self._assignments == state.assignments.changed.get(space.id)
         )
 
-    def content(self, kept: KeptAnswers, state: State, space: Space, reader_id: str, now_ms: int) -> Content:
+    def content(
+        self, kept: ResponseCache, state: State, space: Space, reader_id: str, now_ms: int
+    ) -> Content:
         """The page as JSON; "" is an anonymous user."""
         has_some, changed_index = reader_id in self._assigned, self._built
         for day, name_of_day in self._days:
@@ -172,12 +174,12 @@ class DayPage:
                 self._find_changed_blocks(state)
             viewer = Viewer(begun, closed)
             mine = self._bits_of_user(state, space.id, reader_id) if has_some else {}
-            pieces = [self._head, *self._seat_pieces(kept, state.index, viewer, mine)]
+            chunks = [self._head, *self._seat_chunks(kept, state.index, viewer, mine)]
             if running:
-                pieces += self._running(kept, state.index, viewer, changed_index), Content(limits + b"}")
+                chunks += self._running(kept, state.index, viewer, changed_index), Content(limits + b"}")
             else:
-                pieces.append(Content(b"]" + limits + b"}") if limits else _END)
-            content = JoinedContent(pieces)
+                chunks.append(Content(b"]" + limits + b"}") if limits else _END)
+            content = JoinedContent(chunks)
             if not has_some or len(content.body) <= MAX_PERSONAL_BYTES:
                 kept.keep(name, content, state.index)
         return content
@@ -192,8 +194,8 @@ class DayPage:
                 self._block_changed[self._block_of[seat]] = state.index
         self._checked = state.index
 
-    def _seat_pieces(
-        self, kept: KeptAnswers, index: int, viewer: Viewer, mine: dict[str, int]
+    def _seat_chunks(
+        self, kept: ResponseCache, index: int, viewer: Viewer, mine: dict[str, int]
     ) -> list[Content]:
         """One for each block in which the reader sees a seat."""
         mine_by_block: dict[int, Mine] = {}
@@ -201,17 +203,17 @@ class DayPage:
             if (place := self._places.get(seat_id)) is not None:  # else not asked for, or no longer there
                 number = place // BLOCK_SEATS
                 mine_by_block[number] = (*mine_by_block.get(number, ()), (seat_id, cells))
-        pieces: list[Content] = []
+        chunks: list[Content] = []
         for number, changed_index in enumerate(self._block_changed):
-            own, comma = mine_by_block.get(number, ()), b"," if pieces else b""
+            own, comma = mine_by_block.get(number, ()), b"," if chunks else b""
             name = (self._name, number, viewer, own, comma)
-            piece = kept.get(name, changed_index, 0)
-            if piece is None:
+            chunk = kept.get(name, changed_index, 0)
+            if chunk is None:
                 text = self._block_json(self._blocks[number], viewer, dict(own))
-                piece = kept.keep(name, Content(text and comma + text), index)
-            if piece.body:
-                pieces.append(piece)
-        return pieces
+                chunk = kept.keep(name, Content(text and comma + text), index)
+            if chunk.body:
+                chunks.append(chunk)
+        return chunks
 
     def _block_json(self, seats: list[_Seat], viewer: Viewer, mine: dict[str, int]) -> bytes:
         begun, count, cells = viewer.begun, self._slot_count, self._slot_cells
@@ -226,7 +228,7 @@ class DayPage:
             texts.append(text + row + b"}")
         return b",".join(texts)
 
-    def _running(self, kept: KeptAnswers, index: int, viewer: Viewer, changed_index: int) -> Content:
+    def _running(self, kept: ResponseCache, index: int, viewer: Viewer, changed_index: int) -> Content:
         """The end of the list of seats, and the member `running`."""
         slot = viewer.begun - 1
         reserved = frozenset(zone for zone, released, hidden in viewer.closed if hidden or released <= slot)
@@ -237,8 +239,8 @@ class DayPage:
         mask = (1 << self._slot_cells) - 1 << slot * self._slot_cells
         lists = []
         for number, seats in enumerate(self._blocks):
-            piece = kept.get((name, number), self._block_changed[number], 0)
-            if piece is None:
+            chunk = kept.get((name, number), self._block_changed[number], 0)
+            if chunk is None:
                 free = [
                     seat.id
                     for seat in seats
@@ -246,9 +248,9 @@ class DayPage:
                     and not (seat.out | seat.assigned | self._taken(seat.days)) & mask
                     and not (seat.gap and self._near(seat.days, seat.gap) & mask)
                 ]
-                piece = kept.keep((name, number), Content(msgspec.json.encode(free)[1:-1]), index)
-            if piece.body:
-                lists.append(piece.body)
+                chunk = kept.keep((name, number), Content(msgspec.json.encode(free)[1:-1]), index)
+            if chunk.body:
+                lists.append(chunk.body)
         return kept.keep(
             name, Content(b'],"running":{"slot":%d,"free":[%b]}' % (slot, b",".join(lists))), index
         )

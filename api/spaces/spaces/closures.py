@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from datetime import UTC, date, datetime, timedelta
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date, open_cells, window_of, zone_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import (
@@ -30,7 +30,7 @@ from deskraft.statemachine.spaces.spaces.rules import without
 from deskraft.statemachine.state import State
 
 SLACK_CELLS = 14 * CELLS_PER_DAY  # beyond the last booking, so that few of those made meanwhile fall after it
-MAX_JUDGED_DAYS = 1_100  # about three years: change-too-wide
+MAX_CHECKED_DAYS = 1_100  # about three years: change-too-wide
 MAX_SPECIAL_LENGTH_DAYS = 400  # of one range of special days
 _EPOCH_DAY = date(1970, 1, 1).toordinal()
 
@@ -47,7 +47,7 @@ def offsets_for(
 def closing_of(
     state: State, space: Space, before: SpaceRules, after: SpaceRules, zone_after: str, now_ms: int
 ) -> tuple[tuple[tuple[int, int], ...], int]:
-    """The ranges that the change closes, and the cell until which they were looked for. Raises `Refusal`."""
+    """The ranges that the change closes, and the cell until which they were looked for. Raises `ApiError`."""
     if space.timezone == zone_after and before.week == after.week:
         days = _days_of_exceptions(before, after)
         until_cell = MAX_CELL
@@ -56,9 +56,9 @@ def closing_of(
         until_cell = last_end + SLACK_CELLS
         first = (now_ms // CELL_MS - MAX_BOOKING_CELLS) // CELLS_PER_DAY + _EPOCH_DAY - 1
         last = until_cell // CELLS_PER_DAY + _EPOCH_DAY + 1
-        if last - first > MAX_JUDGED_DAYS:
+        if last - first > MAX_CHECKED_DAYS:
             detail = f"Booking {last_id} ends about three years from now, or later. Cancel it, or finish the cluster's upgrade."
-            raise Refusal("change-too-wide", detail)
+            raise ApiError("change-too-wide", detail)
         days = range(first, last + 1)
     usual = Hours(space.opens_minutes, space.closes_minutes)
     same_zone = space.timezone == zone_after
@@ -75,7 +75,7 @@ def closing_of(
         renamed += [each for each in open_then if not _same_clocks(space.timezone, zone_after, each)]
     closing = without(opened, without(left, renamed))
     if len(closing) > MAX_CLOSING_RANGES:
-        raise Refusal("change-too-wide", "The change closes too many time ranges at once.")
+        raise ApiError("change-too-wide", "The change closes too many time ranges at once.")
     return tuple(closing), until_cell
 
 

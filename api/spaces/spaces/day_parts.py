@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import date
 
 from deskraft.api.core.local_time import open_cells, window_of
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Hours, Space, SpaceRules
 
@@ -20,7 +20,7 @@ def slots_of_part(
 ) -> tuple[int, int]:
     """The first cell of a part of a local day, and how many slots it has. `running`: the slot that has begun counts too.
 
-    Raises `Refusal` when it has none left.
+    Raises `ApiError` when it has none left.
     """
     start_cell, count = window_of(space, day, rules)
     starts = [start_cell + number * space.slot_cells for number in range(count)]
@@ -29,12 +29,12 @@ def slots_of_part(
         part = next((each for each in parts if each.name == name), None)
         if part is None:
             known = ", ".join((WHOLE_DAY, *(each.name for each in parts)))
-            raise Refusal("invalid-body", errors=[("/part", f"must be one of the space's: {known}")])
+            raise ApiError("invalid-body", errors=[("/part", f"must be one of the space's: {known}")])
         first, end = open_cells(space.timezone, Hours(part.starts_minutes, part.ends_minutes), day)
         starts = [each for each in starts if first <= each and each + space.slot_cells <= end]
     if not starts:
-        raise Refusal("closed")
+        raise ApiError("closed")
     ahead = [each for each in starts if (each + space.slot_cells * running) * CELL_MS > now_ms]
     if not ahead:
-        raise Refusal("past")
+        raise ApiError("past")
     return ahead[0], len(ahead)

@@ -7,7 +7,7 @@ from aiohttp import web
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.spaces.admin import (
     CHANGE_PROBLEMS,
@@ -25,11 +25,11 @@ from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from deskraft.wire.spaces import SpaceChangeView
 
-CALLS = Routes()
+ROUTES = Routes()
 _DELETE_PROBLEMS = ("not-found", "in-use", "forbidden", "rules-changed")
 
 
-@CALLS.post(
+@ROUTES.post(
     "/api/v1/admin/spaces/{space_id}/seat-changes",
     "Add, change and delete many seats",
     {200: SpaceChangeView},
@@ -46,12 +46,12 @@ async def change_seats(context: RequestContext, body: SeatChangesBody) -> web.Re
     Only seats in the space's `deletable_seats` can be deleted.
     """
     if not (body.add or body.change or body.delete):
-        raise Refusal(
+        raise ApiError(
             "invalid-body", errors=[("/add", "at least one of `add`, `change` and `delete` is required")]
         )
     for number, each in enumerate(body.sent.get("change", ())):
         for name in sorted(each.keys() & {"outages", *ConsentBody.__struct_fields__}):
-            raise Refusal("invalid-body", errors=[(f"/change/{number}/{name}", "is not allowed here")])
+            raise ApiError("invalid-body", errors=[(f"/change/{number}/{name}", "is not allowed here")])
     space_id = context.request.match_info["space_id"]
     base_of = await base_revision(context)
     await require_admin(context)  # names are resolved in an up-to-date state, and refusals show them
@@ -70,9 +70,9 @@ def _changes(body: SeatChangesBody, state: State, space: Space, revision: str) -
     for pointer, typed in named.items():
         seat_id = known_seat_id(state, space, typed)
         if seat_id is None:
-            raise Refusal("not-found", f"There is no seat {typed}.")
+            raise ApiError("not-found", f"There is no seat {typed}.")
         if seat_id in ids:
-            raise Refusal("invalid-body", errors=[(pointer, "is listed twice")])
+            raise ApiError("invalid-body", errors=[(pointer, "is listed twice")])
         ids[seat_id] = None
     deleted = tuple(ids)[len(body.change) :]
     changed = tuple(
@@ -87,7 +87,7 @@ def _changes(body: SeatChangesBody, state: State, space: Space, revision: str) -
     return ChangeSeats(space.id, revision, added, changed, deleted, consent_of(body))
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/spaces/{space_id}/seats/{seat_id}",
     "Delete a seat that was never booked",
     {200: SpaceChangeView},
@@ -108,7 +108,7 @@ async def delete_seat(context: RequestContext, _: None) -> web.Response:
     return await change_or_preview(context, EmptyBody(), make)
 
 
-@CALLS.delete(
+@ROUTES.delete(
     "/api/v1/admin/spaces/{space_id}",
     "Delete a space that was never booked",
     {200: SpaceChangeView},

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.core.serializers import is_retired
 from deskraft.api.spaces.spaces.schemas import NewSeatBody, PlainSeatBody
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
@@ -36,14 +36,14 @@ def named_seats(
         where = pointer.format(number)
         if body.id is not UNSET:
             if body.id in given:
-                raise Refusal("invalid-body", errors=[(f"{where}/id", "is listed twice")])
+                raise ApiError("invalid-body", errors=[(f"{where}/id", "is listed twice")])
             given.add(body.id)
             continue
         label = " ".join((body.label or "").split())
         if not label:
-            raise Refusal("invalid-body", errors=[(f"{where}/id", "either `id` or `label` is required")])
+            raise ApiError("invalid-body", errors=[(f"{where}/id", "either `id` or `label` is required")])
         if name_key(label) in names:
-            raise Refusal("seat-exists", f"There would be two seats called {label}.")
+            raise ApiError("seat-exists", f"There would be two seats called {label}.")
         names.add(name_key(label))
         derived.append(label)
     fresh = map(Seat, seat_ids_for(derived, (*taken, *given)), derived)
@@ -67,7 +67,7 @@ def known_seat_id(state: State, space: Space, typed: str) -> str | None:
         return typed
     found = seat_matches(space, typed)
     if len(found) > 1:
-        raise Refusal("not-found", f"Several seats are called {typed}. Give the ID.")
+        raise ApiError("not-found", f"Several seats are called {typed}. Give the ID.")
     return found[0] if found else None
 
 

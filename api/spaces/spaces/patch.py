@@ -1,5 +1,5 @@
 """Merges the body of a PATCH into the rules of a space or the details of a seat. Pure: bodies and records in, records out; invalid input
-raises a `Refusal` that points at the field.
+raises a `ApiError` that points at the field.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Any, get_args
 import msgspec
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.spaces.closures import MAX_SPECIAL_LENGTH_DAYS
 from deskraft.api.spaces.spaces.day_parts import WHOLE_DAY
 from deskraft.api.spaces.spaces.lookup import named_seats
@@ -75,7 +75,7 @@ def new_space(body: NewSpaceBody, state: State) -> NewSpace:
                 and each.id != placeholder_id(state)
                 and not rules_of(state, each.id).retired
             ):
-                raise Refusal("space-exists", f"There is already a space called {each.name}.")
+                raise ApiError("space-exists", f"There is already a space called {each.name}.")
     space_id = body.id or space_id_for(body.name, spaces)
     return NewSpace(
         space_id,
@@ -384,5 +384,5 @@ def _replaced(record: Any, body: Any, leave: frozenset[str] | set[str] = frozens
     return msgspec.structs.replace(record, **{n: v for n, v in given.items() if v is not msgspec.UNSET})
 
 
-def _wrong(pointer: str, detail: str) -> Refusal:
-    return Refusal("invalid-body", errors=[(pointer, detail)])
+def _wrong(pointer: str, detail: str) -> ApiError:
+    return ApiError("invalid-body", errors=[(pointer, detail)])

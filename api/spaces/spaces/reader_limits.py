@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 
 from msgspec.structs import replace
 
-from deskraft.api.core.content import Content, KeptAnswers
+from deskraft.api.core.content import Content, ResponseCache
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, window_of, zone_of
 from deskraft.api.core.serializers import seats_shown
@@ -28,12 +28,12 @@ from deskraft.statemachine.store.last_changes import SPACES
 from deskraft.wire.spaces import SlotRefusalView
 
 MAX_WORK = (
-    10_000  # about microseconds; the slots beyond it, of somebody with thousands of bookings, are not judged
+    10_000  # about microseconds; the slots beyond it, of somebody with thousands of bookings, are not checked
 )
-SHORTEST_RUN = 2  # slots; fewer are judged sooner one by one
+SHORTEST_RUN = 2  # slots; fewer are checked sooner one by one
 _TRIAL_ID = "?"  # no booking has it
 
-_Decide = Callable[[int, int], decision.Denial | None]  # of a first slot and a number of slots
+_Decide = Callable[[int, int], decision.Violation | None]  # of a first slot and a number of slots
 
 
 def trial_place(state: State, space: Space, start_cell: int, slots: int) -> BookSeat:
@@ -43,7 +43,7 @@ def trial_place(state: State, space: Space, start_cell: int, slots: int) -> Book
 
 
 def limits_json(
-    kept: KeptAnswers, state: State, space: Space, day: date, reader_id: str, now_ms: int
+    kept: ResponseCache, state: State, space: Space, day: date, reader_id: str, now_ms: int
 ) -> bytes:
     """The members of `AvailabilityView` from `refusals` on, each after a comma; empty when nothing binds the reader.
 
@@ -62,13 +62,13 @@ def limits_json(
         and space.id not in state.spaces.rooms
     ) or policies.is_administrator(state, reader_id):
         return b""
-    standing = policy, own and own.barred, policies.is_staff(state, reader_id, space.id), state.version
+    cache_key = policy, own and own.barred, policies.is_staff(state, reader_id, space.id), state.version
     name = (
         "limits",
         reader_id,
         space.id,
         day,
-        standing,
+        cache_key,
         pays and (state.passes.count, state.accounts.groups_of(reader_id)),
     )
     content = kept.get(name, max(state.changes.of(reader_id), state.changes.of(SPACES)), now_ms)
@@ -87,30 +87,30 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
     first_slot = trial_place(state, space, start_cell, 1)
     payer = payer_for(state, context, reader_id, reader_id, first_slot)
     shown = [seat.id for seat in seats_shown(state, space, reader_id)] if payer else []
-    unpaid = [each for each in shown if payer and payer.breach(each)]
-    no_pass = payer.breach_of_all(shown) if payer else None
+    unpaid = [each for each in shown if payer and payer.check_seat(each)]
+    no_pass = payer.check_all_seats(shown) if payer else None
     room_id = min(state.spaces.rooms.get(space.id, ()), default="")
 
     def place(first: int, slots: int) -> BookSeat:
         return trial_place(state, space, start_cell + first * space.slot_cells, slots)
 
-    def decide(first: int, slots: int) -> decision.Denial | None:
+    def decide(first: int, slots: int) -> decision.Violation | None:
         request = decision.Request(reader_id, place(first, slots), begun=True, any_seat=True)
         return decision.decide(state, context, request) or no_pass
 
-    def decide_room(first: int, slots: int) -> decision.Denial | None:
+    def decide_room(first: int, slots: int) -> decision.Violation | None:
         """The limits alone: `decide` would add the gap of this one room."""
         if (start_cell + (first + 1) * space.slot_cells) * CELL_MS <= now_ms:
             return "past", None
         want = replace(place(first, slots), seat_id=room_id)
-        return personal_limits.first_breach(state, context, reader_id, reader_id, want, None, ())
+        return personal_limits.check_limits(state, context, reader_id, reader_id, want, None, ())
 
     def members(prefix: bytes, seat_id: str, policy: Policy, decide: _Decide) -> bytes:
         minutes = personal_limits.most_minutes(
             state, context, reader_id, replace(first_slot, seat_id=seat_id)
         )
         longest = count if minutes is None else minutes // space.slot_minutes
-        # Who may book a run may book each slot of it. Only the horizon looks at the start alone, so a day that it cuts is judged slot by slot.
+        # Who may book a run may book each slot of it. Only the horizon looks at the start alone, so a day that it cuts is checked slot by slot.
         if now_ms < policies.horizon_ms(policy, start_cell + (count - 1) * space.slot_cells):
             longest = 0
         refusals = _refusals(context, zone, decide, count, longest)
@@ -128,16 +128,18 @@ def _refusals(
 ) -> list[SlotRefusalView | None]:
     refusals: list[SlotRefusalView | None] = [None] * count
     context.allow(MAX_WORK)
-    number, denial = 0, None
+    number, violation = 0, None
     while number < count and not context.exhausted:
-        if denial is None and (allowed := _allowed_run(decide, number, min(count - number, longest))):
+        if violation is None and (allowed := _allowed_run(decide, number, min(count - number, longest))):
             number += allowed
             continue
-        denial = decide(number, 1)
-        if denial is not None and (limit := denial[1]) is not None:  # else it is allowed, or past
+        violation = decide(number, 1)
+        if violation is not None and (limit := violation[1]) is not None:  # else it is allowed, or past
             until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
             next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
-            refusals[number] = SlotRefusalView(denial[0], limit.value or None, limit.left, until, next_start)
+            refusals[number] = SlotRefusalView(
+                violation[0], limit.value or None, limit.left, until, next_start
+            )
         number += 1
     return refusals
 

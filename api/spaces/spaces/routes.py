@@ -14,8 +14,8 @@ from deskraft.api.core.endpoint import DATE, Parameter
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, local_date, window_of
 from deskraft.api.core.pacing import paced
-from deskraft.api.core.problems import Refusal, parameter_refusal
-from deskraft.api.core.responses import json_answer, raw_json_answer
+from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.responses import json_response, raw_json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.core.serializers import is_retired, space_etag, space_view
 from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
@@ -34,14 +34,14 @@ SEATS_A_TURN = 2_000
 FIRST_DAYS = 14  # that the page offers at first
 
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
 def _parse_attributes(text: str) -> tuple[Attribute, ...]:
     asked = text.split(",")
     found = tuple(each for each in ATTRIBUTES if each in asked)
     if len(found) != len(asked):
-        raise parameter_refusal(
+        raise parameter_error(
             "attributes", "must be one or more of " + ", ".join(ATTRIBUTES) + ", separated by commas"
         )
     return found
@@ -49,14 +49,14 @@ def _parse_attributes(text: str) -> tuple[Attribute, ...]:
 
 def _parse_zone(text: str) -> str:
     if not 0 < len(text) <= MAX_TITLE_CHARACTERS:
-        raise parameter_refusal("zone", f"must have 1 to {MAX_TITLE_CHARACTERS} characters")
+        raise parameter_error("zone", f"must have 1 to {MAX_TITLE_CHARACTERS} characters")
     return text
 
 
 def _parse_conditions(text: str) -> tuple[str, ...]:
     asked = tuple(text.split(","))
     if len(asked) > MAX_CONDITIONS:
-        raise parameter_refusal("fields", f"must have at most {MAX_CONDITIONS} conditions")
+        raise parameter_error("fields", f"must have at most {MAX_CONDITIONS} conditions")
     return asked
 
 
@@ -83,17 +83,17 @@ FITTING = Parameter(
 
 
 def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
-    """Which seats of a space a query asks for. Raises `Refusal` when they have no such fields."""
+    """Which seats of a space a query asks for. Raises `ApiError` when they have no such fields."""
     if "fields" not in query and "zone" not in query and "attributes" not in query:
         return ALL_SEATS
     try:
         conditions = conditions_of(state.spaces.rules.get(space.id), query.get("fields", ()))
     except NoSuchConditionError as error:
-        raise parameter_refusal("fields", str(error)) from None
+        raise parameter_error("fields", str(error)) from None
     return Wanted(query.get("zone", ""), query.get("attributes", ()), conditions)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces",
     "List the spaces",
     {200: SpacesView},
@@ -104,7 +104,7 @@ def wanted_in(query: Mapping[str, Any], state: State, space: Space) -> Wanted:
 async def list_spaces(context: RequestContext, _: None) -> web.Response:
     """Retired spaces are left out. The oldest comes first."""
     state, reader_id = await _read(context)
-    kept = context.services.kept_answers
+    kept = context.services.response_cache
     closed = {
         space_id: tuple(closed_zones(state, reader_id, space_id))
         for space_id, rules in state.spaces.rules.items()
@@ -126,7 +126,7 @@ async def list_spaces(context: RequestContext, _: None) -> web.Response:
         content = Content(encode(SpacesView(views, None)))
         if fits_name:
             kept.keep(name, content, index, from_ms=from_ms, until_ms=until_ms)
-    return raw_json_answer(content, context.index)
+    return raw_json_response(content, context.index)
 
 
 async def paced_spaces(state: State) -> AsyncIterator[Space]:
@@ -142,7 +142,7 @@ def _outages(view: SpaceView) -> Iterator[OutageView]:
     return (outage for seat in view.seats for outage in seat.outages)
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}",
     "Get a space",
     {200: SpaceView},
@@ -153,10 +153,10 @@ def _outages(view: SpaceView) -> Iterator[OutageView]:
 async def get_space(context: RequestContext, _: None) -> web.Response:
     state, reader_id = await _read(context)
     view = space_view(_space_in_path(context, state), state, reader_id)
-    return json_answer(view, context.index, extra=(space_etag(view),))
+    return json_response(view, context.index, extra=(space_etag(view),))
 
 
-@CALLS.get(
+@ROUTES.get(
     "/api/v1/spaces/{space_id}/availability",
     "Get the free and taken slots of a day",
     {200: AvailabilityView},
@@ -173,8 +173,8 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     wanted = wanted_in(context.query, state, space)
     page = services.features[DayPages].page(state, space, context.query["date"], wanted)
     now_ms = services.replica.now_ms()
-    return raw_json_answer(
-        page.content(services.kept_answers, state, space, reader_id, now_ms), context.index
+    return raw_json_response(
+        page.content(services.response_cache, state, space, reader_id, now_ms), context.index
     )
 
 
@@ -211,5 +211,5 @@ async def _read(context: RequestContext) -> tuple[State, str]:
 def _space_in_path(context: RequestContext, state: State) -> Space:
     space = state.spaces.by_id.get(context.request.match_info["space_id"])
     if space is None or is_retired(state, space.id):
-        raise Refusal("not-found", "There is no such space.")
+        raise ApiError("not-found", "There is no such space.")
     return space

@@ -56,7 +56,7 @@ PolicyNumber = Annotated[int, Meta(ge=0, le=MAX_POLICY, description="0: no such 
 Floor = Annotated[
     str, Meta(max_length=MAX_TITLE_CHARACTERS, description="The floor whose plan it is on.", examples=["2"])
 ]
-Turn = Annotated[int, Meta(ge=0, lt=360, description="Clockwise rotation on the plan, in degrees.")]
+Rotation = Annotated[int, Meta(ge=0, lt=360, description="Clockwise rotation on the plan, in degrees.")]
 PlanSize = Annotated[
     int, Meta(ge=0, le=MAX_PLAN_SIZE, description="In hundredths of the plan's unit; 0: the usual size.")
 ]
@@ -99,7 +99,7 @@ class NewSeatBody(Body, frozen=True, omit_defaults=True):
     y: Coordinate | None = None
     fields: FieldValues = field(default_factory=dict)
     floor: Floor = ""
-    turn: Turn = 0
+    turn: Rotation = 0
     width: PlanSize = 0
     height: PlanSize = 0
     offset_x: PlanOffset = 0
@@ -285,7 +285,7 @@ class SeatChangeBody(ConsentBody, frozen=True, omit_defaults=True):
     outages: Annotated[list[OutageBody], Meta(max_length=MAX_OUTAGES)] | UnsetType = UNSET
     fields: FieldValues | UnsetType = UNSET
     floor: Floor | UnsetType = UNSET
-    turn: Turn | UnsetType = UNSET
+    turn: Rotation | UnsetType = UNSET
     width: PlanSize | UnsetType = UNSET
     height: PlanSize | UnsetType = UNSET
     offset_x: PlanOffset | UnsetType = UNSET

@@ -1,15 +1,15 @@
 // Registering, and logging in and out.
 
-import { ask, Problem } from "./api.js";
+import { apiRequest, Problem } from "./api.js";
 import { late, others } from "./others.js";
 import { BROWSER, endBy, signIn } from "./session.js";
 
 /** Send a stranger's request, with a proof of work where one is asked for; throws Problem. */
-export const askProven = (path, body) =>
-  ask("POST", path, { body, signed: false }).catch(async (problem) => {
+export const requestWithProof = (path, body) =>
+  apiRequest("POST", path, { body, signed: false }).catch(async (problem) => {
     if (problem.code !== "proof-needed" || body.proof) throw problem;
     await others();
-    return askProven(path, { ...body, proof: await late.solve(problem) });
+    return requestWithProof(path, { ...body, proof: await late.solve(problem) });
   });
 
 /** Log in by a password; throws Problem. */
@@ -17,7 +17,7 @@ export const logIn = (login, password) => signIn(BROWSER, { login, password });
 
 /** Make an account, with the code of an invitation where one is needed, and log in; throws Problem. */
 export async function register(login, password, name = "", invitation = undefined) {
-  await askProven("/api/v1/auth/register", {
+  await requestWithProof("/api/v1/auth/register", {
     login,
     password,
     invitation,
@@ -30,7 +30,7 @@ export async function register(login, password, name = "", invitation = undefine
 export const logOut = () =>
   endBy(async () => {
     try {
-      await ask("POST", "/api/v1/auth/logout");
+      await apiRequest("POST", "/api/v1/auth/logout");
     } catch (error) {
       if (!(error instanceof Problem) || error.status !== 401) throw error; // 401: it has ended already
     }

@@ -133,21 +133,21 @@ export function onConnection(listener) {
  * @param {Options} options
  * @returns {Promise<Answer>}
  */
-export async function ask(method, path, options = {}) {
+export async function apiRequest(method, path, options = {}) {
   state.asking += 1;
   try {
-    return await askUntilAnswered(method, path, options);
+    return await requestWithRetries(method, path, options);
   } catch (error) {
     if (error.code === "fresh-login-needed") sessionStorage.fresh = "&fresh=1"; // for the next single sign-on
     if (error.code !== "step-up-needed" || !(await factors.stepUp?.())) throw error;
-    return await askUntilAnswered(method, path, options);
+    return await requestWithRetries(method, path, options);
   } finally {
     state.asking -= 1;
   }
 }
 
 /** @type {(method: string, path: string, options: Options) => Promise<Answer>} */
-async function askUntilAnswered(
+async function requestWithRetries(
   method,
   path,
   {
@@ -203,7 +203,7 @@ async function askUntilAnswered(
     if (answer !== null && answer.status !== 503 && !(answer.status === 507 && unknown)) {
       // What only a majority can answer proves that there is one; an old state does not, nor what a node
       // tells of itself.
-      if (answer.status < 400 && !stale && !ofNode(path)) tell("live");
+      if (answer.status < 400 && !stale && !ofNode(path)) setConnection("live");
       answer.body = translated(answer.body);
       return settle(base, answer, members === origins);
     }
@@ -275,7 +275,7 @@ export const preloaded = new Map(
 );
 
 /** What the node (or the proxy) that this page came from answers to a GET; null when it does not. */
-export async function askHome(path) {
+export async function fetchFromOrigin(path) {
   const answer = await once(location.origin, path, { method: "GET" });
   return answer?.status === 200 ? answer.body : null;
 }
@@ -302,7 +302,7 @@ function settle(base, answer, move) {
 
 // Whether the cluster is there.
 
-function tell(connection) {
+function setConnection(connection) {
   clearTimeout(state.unsure);
   state.unsure = 0;
   if (connection === "live") {
@@ -330,10 +330,10 @@ async function probe() {
   const ready = found.findIndex((each) => each?.status === 200);
   if (ready >= 0) {
     if (found[state.at]?.status !== 200) state.at = ready;
-    tell("live");
+    setConnection("live");
     return;
   }
-  tell(found.some((each) => each !== null) ? "read-only" : "reconnecting");
+  setConnection(found.some((each) => each !== null) ? "read-only" : "reconnecting");
   clearTimeout(state.probing);
   state.probing = setTimeout(probe, PROBE_MS);
 }
@@ -341,7 +341,7 @@ async function probe() {
 /** Learn who the members are now. */
 export async function findMembers() {
   try {
-    const { body } = await ask("GET", "/api/v1/cluster", { signed: false });
+    const { body } = await apiRequest("GET", "/api/v1/cluster", { signed: false });
     know(body.members.map((each) => each.url));
   } catch (error) {
     if (!(error instanceof Problem)) throw error; // alone with this node until it answers
@@ -376,15 +376,15 @@ addEventListener("online", () => {
  * A write that happens once even when the page is loaded anew while it is asked.
  *
  * `prepare(method, path, body)` makes its key when the person has chosen, and keeps the one there is for the
- * same request; `send()` asks, however often it is called, with that key and resolves or throws as `ask`
+ * same request; `send()` asks, however often it is called, with that key and resolves or throws as `apiRequest`
  * does; `waiting()` is {method, path, body, key, sent} or null, `sent` after a reload in between says that it
- * was on its way; `forget()` drops it. A definite answer drops it too.
+ * was on its way; `clear()` drops it. A definite answer drops it too.
  */
 export function pending(name) {
   const place = PENDING + name;
   const waiting = () => JSON.parse(sessionStorage.getItem(place) || "null");
   const keep = (request) => sessionStorage.setItem(place, JSON.stringify(request));
-  const forget = () => sessionStorage.removeItem(place);
+  const clear = () => sessionStorage.removeItem(place);
   const prepare = (method, path, body) => {
     const before = waiting();
     const same =
@@ -398,12 +398,12 @@ export function pending(name) {
     const request = waiting();
     keep({ ...request, sent: true });
     try {
-      const answer = await ask(request.method, request.path, { body: request.body, key: request.key });
-      if (waiting()?.key === request.key) forget();
+      const answer = await apiRequest(request.method, request.path, { body: request.body, key: request.key });
+      if (waiting()?.key === request.key) clear();
       return answer;
     } catch (error) {
       const definite = error instanceof Problem && ![401, 429, 503].includes(error.status);
-      if (definite && waiting()?.key === request.key) forget();
+      if (definite && waiting()?.key === request.key) clear();
       throw error;
     } finally {
       sending.delete(place);
@@ -413,11 +413,11 @@ export function pending(name) {
     if (!sending.has(place)) sending.set(place, deliver());
     return sending.get(place);
   };
-  return { waiting, prepare, send, forget };
+  return { waiting, prepare, send, clear };
 }
 
 /** Drop all of them: another person uses the page. */
-export function forgetPending() {
+export function clearPending() {
   for (const place of Object.keys(sessionStorage))
     if (place.startsWith(PENDING)) sessionStorage.removeItem(place);
 }

@@ -2,7 +2,7 @@
 // while nothing is known yet or when it cannot be read.
 
 import { el } from "./dom.js";
-import { say } from "./i18n.js";
+import { translate } from "./i18n.js";
 import { problemText } from "./ui.js";
 
 /** A state by colour, glyph and text. */
@@ -19,7 +19,7 @@ export const placeholder = (rows) =>
   el(
     "div",
     { class: "skeleton", role: "status" },
-    el("span", { class: "unseen", text: say("parts.loading") }),
+    el("span", { class: "unseen", text: translate("parts.loading") }),
     Array.from({ length: rows }, () => el("i", { "aria-hidden": "true" })),
   );
 
@@ -29,7 +29,7 @@ export const trouble = (problem, again) =>
     "div",
     { class: "empty", role: "alert" },
     el("p", { text: problemText(problem) }),
-    el("button", { type: "button", class: "main", text: say("parts.again"), on: { click: again } }),
+    el("button", { type: "button", class: "main", text: translate("parts.again"), on: { click: again } }),
   );
 
 /** A field under its name. */

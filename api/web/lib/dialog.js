@@ -1,7 +1,7 @@
 // Dialogs and menus, and the question before unsaved changes are lost.
 
 import { byId, el, find, findAll, icon } from "./dom.js";
-import { say } from "./i18n.js";
+import { translate } from "./i18n.js";
 import { busy } from "./ui.js";
 import { guardFields, unsavedIn } from "./unsaved.js";
 
@@ -81,7 +81,7 @@ export function dialog({ title, content, actions = [], guarded = false, sticky =
     {
       type: "button",
       class: "quiet only shut",
-      "aria-label": say("ui.close"),
+      "aria-label": translate("ui.close"),
       on: { click: dismiss },
     },
     icon("close"),
@@ -126,11 +126,11 @@ export function dialog({ title, content, actions = [], guarded = false, sticky =
 /** Whether `scope` may be closed or redrawn. Asks first when it holds unsaved changes. */
 export async function mayLeave(scope = document.body) {
   if (!unsavedIn(scope).length) return true;
-  return confirmDialog(say("ui.unsavedHint"), {
+  return confirmDialog(translate("ui.unsavedHint"), {
     danger: true,
-    title: say("ui.unsaved"),
-    confirm: say("ui.discard"),
-    refuse: say("ui.keepEditing"),
+    title: translate("ui.unsaved"),
+    confirm: translate("ui.discard"),
+    refuse: translate("ui.keepEditing"),
   });
 }
 
@@ -158,9 +158,9 @@ export function confirmDialog(
   text,
   {
     danger = false,
-    title = say("ui.sure"),
-    confirm = say("ui.yes"),
-    refuse = say("ui.no"),
+    title = translate("ui.sure"),
+    confirm = translate("ui.yes"),
+    refuse = translate("ui.no"),
     content = null,
   } = {},
 ) {

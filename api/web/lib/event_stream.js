@@ -45,8 +45,8 @@ export function follow(types, onEvent, { space = null } = {}) {
 
 /** Like `follow`, for events about the logged-in user only: administrators get everybody's. */
 export const followOwn = (types, onEvent) =>
-  follow(types, (told) => {
-    if ([undefined, user()?.id].includes(told.data.user_id)) onEvent(told);
+  follow(types, (event) => {
+    if ([undefined, user()?.id].includes(event.data.user_id)) onEvent(event);
   });
 
 /** Events are missing: whatever is shown has to be read anew. Returns how to stop. */
@@ -99,9 +99,9 @@ setInterval(() => {
 function query() {
   const all = [...followers];
   asked = [...new Set(all.flatMap((each) => each.types))].sort();
-  const told = new URLSearchParams({ type: asked.join(",") });
-  if (place) told.set("last_event_id", place);
-  return told;
+  const params = new URLSearchParams({ type: asked.join(",") });
+  if (place) params.set("last_event_id", place);
+  return params;
 }
 
 async function run(control) {
@@ -185,17 +185,17 @@ function take({ id, event, data }) {
   if (event === "reset" || (begins && first !== null && Number(id.split(".")[0]) > first)) {
     for (const listener of resets) listener();
   } else if (data) {
-    const told = JSON.parse(data);
-    for (const each of [...followers]) if (concerns(each, told)) each.onEvent(told);
+    const message = JSON.parse(data);
+    for (const each of [...followers]) if (concerns(each, message)) each.onEvent(message);
   }
 }
 
 /** Whether a type is another, or begins with it. */
 const within = (type, whole) => type === whole || type.startsWith(`${whole}.`);
 
-function concerns({ types, space }, told) {
-  if (!types.some((each) => within(told.type, each))) return false;
+function concerns({ types, space }, event) {
+  if (!types.some((each) => within(event.type, each))) return false;
   if (!space) return true;
-  const { space_id: one, places = [] } = told.data;
+  const { space_id: one, places = [] } = event.data;
   return one === space || places.some((each) => each.space_id === space);
 }

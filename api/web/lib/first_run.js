@@ -1,6 +1,6 @@
 // Leads an administrator to the setup guide while the cluster has its placeholder space: once for each tab.
 
-import { ask } from "./api.js";
+import { apiRequest } from "./api.js";
 import { go, route } from "./route.js";
 import { onUser, user } from "./session.js";
 
@@ -8,7 +8,7 @@ const OFFERED = "setup-offered";
 
 async function offer() {
   if (user()?.role !== "admin" || sessionStorage.getItem(OFFERED)) return;
-  const { body } = await ask("GET", "/api/v1/admin/setup");
+  const { body } = await apiRequest("GET", "/api/v1/admin/setup");
   sessionStorage.setItem(OFFERED, "yes");
   if (body.placeholder_space_id && ["", "book"].includes(route().path)) go("admin/setup");
 }

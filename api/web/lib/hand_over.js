@@ -3,8 +3,8 @@
 //
 // Browsers have such keys for pages by HTTPS and from this machine. Elsewhere one logs in again.
 
-import { ask, origins } from "./api.js";
-import { askHome, BROWSER, handOverBy, home, isRemembered, onUser, PAGE, user } from "./session.js";
+import { apiRequest, origins } from "./api.js";
+import { BROWSER, fetchFromOrigin, handOverBy, home, isRemembered, onUser, PAGE, user } from "./session.js";
 
 const ECDSA = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const STORE = "hand-over";
@@ -34,7 +34,7 @@ async function bind() {
   const id = user()?.id;
   if (!id || !isRemembered()) return; // a key would outlast the closing of the browser
   const { publicKey, privateKey } = await crypto.subtle.generateKey(ECDSA, false, ["sign"]);
-  const { body } = await askHome(`${BROWSER}/key`, {
+  const { body } = await fetchFromOrigin(`${BROWSER}/key`, {
     public_key: hex(await crypto.subtle.exportKey("raw", publicKey)),
   });
   if (body) await stored((store) => store.put({ id, grant: body.grant, privateKey }, STORE));
@@ -45,7 +45,7 @@ async function prove() {
   const kept = await stored((store) => store.get(STORE));
   if (!kept || kept.id !== user()?.id) return null;
   const post = async (path, body) =>
-    (await ask("POST", `${BROWSER}/${path}`, { body, headers: PAGE, signed: false })).body;
+    (await apiRequest("POST", `${BROWSER}/${path}`, { body, headers: PAGE, signed: false })).body;
   const { challenge } = await post("challenge", {});
   const signature = await crypto.subtle.sign(ECDSA, kept.privateKey, new TextEncoder().encode(challenge));
   return post("hand-over", { grant: kept.grant, challenge, signature: hex(signature) });

@@ -65,7 +65,7 @@ function pluralOf(count) {
 }
 
 /** The words, with `{name}` filled in; the form that `values.count` asks for where there are several. */
-export function say(key, values = {}) {
+export function translate(key, values = {}) {
   const found = dictionaries[now][key] ?? en[key];
   if (found === undefined) {
     console.error(`no words for "${key}"`);

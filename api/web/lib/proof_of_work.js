@@ -1,6 +1,6 @@
 // The proof of work that a cluster may ask for before a registration.
 
-import { say } from "./i18n.js";
+import { translate } from "./i18n.js";
 import { toast } from "./ui.js";
 
 const AT_ONCE = 500;
@@ -8,7 +8,7 @@ const AT_ONCE = 500;
 /** The proof that a refusal asks for. Throws the refusal where browsers do not hash: without HTTPS. */
 export async function solve(problem) {
   if (!crypto.subtle) throw problem;
-  toast(say("join.proving"));
+  toast(translate("join.proving"));
   const { challenge, bits } = problem.body;
   const encoder = new TextEncoder();
   for (let first = 0; ; first += AT_ONCE) {

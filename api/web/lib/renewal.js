@@ -4,10 +4,10 @@
 // It also goes on with the members that there were: its content security policy names them. When there are others, it
 // is loaded anew while nobody uses it.
 
-import { askHome, isAsking } from "./api.js";
+import { fetchFromOrigin, isAsking } from "./api.js";
 import { byId, el } from "./dom.js";
 import { onReopened } from "./event_stream.js";
-import { say } from "./i18n.js";
+import { translate } from "./i18n.js";
 
 const LOOK_MS = 10_000; // while members are upgraded; up to twice that, so that not all pages ask at once
 const UNUSED_MS = 60_000;
@@ -37,7 +37,7 @@ export function keepUpToDate() {
 /** Ask the node that would serve the page anew. */
 async function look() {
   clearTimeout(timer);
-  const members = (await askHome("/api/v1/cluster"))?.members ?? [];
+  const members = (await fetchFromOrigin("/api/v1/cluster"))?.members ?? [];
   const programs = new Set(members.map((each) => each.program));
   const [program] = programs;
   const addresses = sorted(members.map((each) => each.url));
@@ -72,8 +72,8 @@ function offer(state) {
   const button = el("button", {
     type: "button",
     class: "quiet",
-    text: say("app.renew"),
+    text: translate("app.renew"),
     on: { click: () => renew(state) },
   });
-  byId("main").before(el("p", { id: "renewal", role: "status" }, say("app.renewed"), button));
+  byId("main").before(el("p", { id: "renewal", role: "status" }, translate("app.renewed"), button));
 }

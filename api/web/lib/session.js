@@ -3,7 +3,7 @@
 // Each tab has its own, so tabs do not disturb each other; they tell each other when somebody logs in or out.
 // Views ask `user()` and `needLogIn()`.
 
-import { ask, forgetPending, origin, origins, Problem, signWith } from "./api.js";
+import { apiRequest, clearPending, origin, origins, Problem, signWith } from "./api.js";
 
 export const PAGE = { "Deskraft-Page": "1" }; // what another site's form cannot send
 const EARLY_MS = 30_000; // a token is renewed so long before it runs out
@@ -18,7 +18,7 @@ const others = new BroadcastChannel("session");
 let access = { token: null, endsAt: 0 };
 let who = null;
 let renewing = null;
-let askForLogIn = null;
+let promptForLogIn = null;
 let ending = false;
 let resumed = false;
 let handOver = async () => null;
@@ -66,7 +66,7 @@ export function resume() {
 }
 
 /** Drop what is kept of somebody for when there is no network. */
-function forget() {
+function clear() {
   for (const name of [WHO, "mine"]) localStorage.removeItem(name);
   // Nor are they told here what happens.
   navigator.serviceWorker
@@ -98,7 +98,7 @@ export function handOverBy(prove) {
 async function newToken() {
   try {
     const moved = !home().includes(origin());
-    return (moved && (await handOver())) || (await askHome(`${BROWSER}/token`, {})).body;
+    return (moved && (await handOver())) || (await fetchFromOrigin(`${BROWSER}/token`, {})).body;
   } catch (error) {
     const given = error.status === 503 && (await handOver());
     if (given) return given;
@@ -109,13 +109,13 @@ async function newToken() {
 async function exchange() {
   try {
     const body = await newToken();
-    if (!body) forget();
+    if (!body) clear();
     enter(body);
     return body !== null;
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
     // The host whose cookie this is does not answer, and others do not have it: there one can log in again.
-    if (error.status === 401) forget();
+    if (error.status === 401) clear();
     if (error.status === 401 || (error.code === "unreachable" && home().length < origins().length)) {
       enter(null);
       return false;
@@ -127,8 +127,8 @@ async function exchange() {
 /** The members that get this page's cookie: cookies pass over ports, and stay with their host. */
 export const home = () => origins().filter((each) => new URL(each).hostname === location.hostname);
 
-export const askHome = (path, body) =>
-  ask("POST", path, { body, headers: PAGE, signed: false, credentials: "include", members: home });
+export const fetchFromOrigin = (path, body) =>
+  apiRequest("POST", path, { body, headers: PAGE, signed: false, credentials: "include", members: home });
 
 /** The exchanged token, or nobody. */
 function enter(given) {
@@ -140,7 +140,7 @@ function enter(given) {
   resumed = false;
   // What somebody has begun waits for them when their session ends, and for nobody else.
   const last = sessionStorage.getItem(LAST);
-  if (last && (now ? now.id !== last : ending)) forgetPending();
+  if (last && (now ? now.id !== last : ending)) clearPending();
   if (now) {
     sessionStorage.setItem(LAST, now.id);
     if (isRemembered()) localStorage.setItem(WHO, JSON.stringify(now));
@@ -160,7 +160,7 @@ function ignoreProblem(error) {
  */
 export async function signIn(path, given) {
   await renewing?.catch(ignoreProblem); // its "nobody" must not come afterwards
-  const { body } = await ask("POST", path, {
+  const { body } = await apiRequest("POST", path, {
     body: given,
     headers: PAGE,
     signed: false,
@@ -175,7 +175,7 @@ export async function endBy(work) {
   ending = true;
   try {
     await work();
-    forget();
+    clear();
     enter(null);
     others.postMessage("changed");
   } finally {
@@ -188,14 +188,14 @@ export async function endBy(work) {
  * dismissed. Set once, by app.js.
  */
 export function logInBy(open) {
-  askForLogIn = open;
+  promptForLogIn = open;
 }
 
 /**
  * Resolves with the user, who logs in first where needed; rejects with Dismissed when they would rather not.
  */
 export async function needLogIn(reason = "") {
-  if (!who) await askForLogIn(reason);
+  if (!who) await promptForLogIn(reason);
   return who;
 }
 

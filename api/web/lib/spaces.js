@@ -1,6 +1,6 @@
 // The spaces there are, read once and again when one changes; and how a booking is named to people.
 
-import { ask } from "./api.js";
+import { apiRequest } from "./api.js";
 import { follow, onReset } from "./event_stream.js";
 import { onLanguage } from "./i18n.js";
 import { onUser } from "./session.js";
@@ -12,8 +12,8 @@ let known = [];
 const again = () => {
   reading = null;
 };
-follow(["deskraft.space", "deskraft.seat"], (told) => {
-  if (told.type !== "deskraft.seat.state") again();
+follow(["deskraft.space", "deskraft.seat"], (event) => {
+  if (event.type !== "deskraft.seat.state") again();
 });
 onReset(again);
 if (document.documentElement.dataset.sample) onLanguage(again);
@@ -21,7 +21,7 @@ onUser(again); // some seats are shown to some people only
 
 /** All spaces, as GET /api/v1/spaces tells them. */
 export function spaces() {
-  reading ??= ask("GET", "/api/v1/spaces").then(
+  reading ??= apiRequest("GET", "/api/v1/spaces").then(
     (answer) => {
       known = answer.body.items;
       useZones(known.map((each) => each.timezone));

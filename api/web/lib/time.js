@@ -2,7 +2,7 @@
 // where the browser's differs. What the API tells carries the space's own offset, so its wall clock stands in the
 // text itself; only what is told in UTC (events) and what lies beyond a day that is shown is reckoned here.
 
-import { language, locale, say } from "./i18n.js";
+import { language, locale, translate } from "./i18n.js";
 
 const DAY_MS = 24 * 3600 * 1000;
 const CITIES = {
@@ -100,7 +100,7 @@ export function spanName(startsAt, endsAt, zone) {
 /** A number of minutes in words: "1 h 30 min". */
 export function durationName(all) {
   const [hours, minutes] = [Math.floor(all / 60), all % 60];
-  return say(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes });
+  return translate(`book.duration-${!hours ? "minutes" : minutes ? "both" : "hours"}`, { hours, minutes });
 }
 
 /** An instant, in milliseconds, by the clocks of a zone, as the API would write it. */

@@ -1,9 +1,9 @@
 // One booking, handed over to a calendar program as a file.
 
-import { ask } from "./api.js";
+import { apiRequest } from "./api.js";
 import { el, icon } from "./dom.js";
 import { saveFile } from "./download.js";
-import { say } from "./i18n.js";
+import { translate } from "./i18n.js";
 import { dateOf } from "./time.js";
 import { busy } from "./ui.js";
 
@@ -15,14 +15,14 @@ export function toCalendar(booking, name) {
       type: "button",
       class: "quiet only",
       data: { act: "calendar" },
-      title: say("calendar.add"),
-      "aria-label": `${say("calendar.add")}: ${name}`,
+      title: translate("calendar.add"),
+      "aria-label": `${translate("calendar.add")}: ${name}`,
     },
     icon("calendar"),
   );
   button.addEventListener("click", () =>
     busy(button, async () => {
-      const { body } = await ask("GET", `/api/v1/bookings/${encodeURIComponent(booking.id)}/calendar`);
+      const { body } = await apiRequest("GET", `/api/v1/bookings/${encodeURIComponent(booking.id)}/calendar`);
       saveFile(body, "text/calendar", `deskraft-${booking.seat_id}-${dateOf(booking.starts_at)}.ics`);
     }),
   );

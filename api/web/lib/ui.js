@@ -2,7 +2,7 @@
 
 import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon } from "./dom.js";
-import { knows, say } from "./i18n.js";
+import { knows, translate } from "./i18n.js";
 import { Dismissed } from "./session.js";
 import { durationName, localMoment } from "./time.js";
 
@@ -23,7 +23,7 @@ const MAX_TOASTS = 3;
  * }} options
  */
 export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
-  const all = [...(undo ? [{ text: say("ui.undo"), act: undo }] : []), ...actions];
+  const all = [...(undo ? [{ text: translate("ui.undo"), act: undo }] : []), ...actions];
   const box = el(
     "div",
     { class: `toast ${kind}`, role: kind === "bad" ? "alert" : null },
@@ -56,7 +56,7 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
   box.append(
     el(
       "button",
-      { type: "button", class: "quiet only", "aria-label": say("ui.close"), on: { click: away } },
+      { type: "button", class: "quiet only", "aria-label": translate("ui.close"), on: { click: away } },
       icon("close"),
     ),
   );
@@ -97,19 +97,25 @@ addEventListener("hashchange", () => {
 
 /** What went wrong, in words. */
 export function problemText(problem) {
-  return problem instanceof Problem ? refusalText(problem.code, problem.body) : say("problem.page");
+  return problem instanceof Problem ? refusalText(problem.code, problem.body) : translate("problem.page");
 }
 
 /** The same of a code and what came with it, such as one item of a series. */
 export function refusalText(code, body) {
   const key = `problem.${code}`;
   const { limit, left, until, next_start: next, groups = [], detail, title } = body;
-  if (!knows(key)) return detail || title || say("problem.page");
+  if (!knows(key)) return detail || title || translate("problem.page");
   const whose = groups.map((each) => each.name).join(", ");
   const times = { limitTime: durationName(limit ?? 0), leftTime: durationName(left ?? 0) };
-  const said = say(key, { limit, ...times, left, groups: whose, until: until ? localMoment(until) : "" });
-  if ((limit === undefined && !whose) || !(until || next)) return said;
-  return `${said} ${until ? say("problem.again-from", { when: localMoment(until) }) : say("problem.next-start", { when: localMoment(next) })}`;
+  const text = translate(key, {
+    limit,
+    ...times,
+    left,
+    groups: whose,
+    until: until ? localMoment(until) : "",
+  });
+  if ((limit === undefined && !whose) || !(until || next)) return text;
+  return `${text} ${until ? translate("problem.again-from", { when: localMoment(until) }) : translate("problem.next-start", { when: localMoment(next) })}`;
 }
 
 /**

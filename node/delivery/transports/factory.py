@@ -21,7 +21,7 @@ def transports_of(
 ) -> dict[SinkKind, SinkTransport]:
     """The transports by the kind of sink. A kind without one is not delivered to while this node leads.
 
-    Raises `Mistake` for what cluster.yml asks and this node does not have.
+    Raises `ConfigValueError` for what cluster.yml asks and this node does not have.
     """
     poster = WebhookPoster(AllowedHosts.of(config.webhook_allow))
     transports: dict[SinkKind, SinkTransport] = {"webhook": WebhookTransport(SigningKeys(secret), poster)}

@@ -25,13 +25,13 @@ from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecre
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery import account_letters, mail_content
 from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
-from deskraft.node.delivery.assignment_letters import assignment_letter
+from deskraft.node.delivery.assignment_letters import assignment_email
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail_content import MailContent
 from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
-from deskraft.node.delivery.meeting_letters import meeting_calendar, meeting_letter
+from deskraft.node.delivery.meeting_letters import meeting_calendar, meeting_email
 from deskraft.node.delivery.monthly_report import report_of
-from deskraft.node.delivery.series_mail import is_mailed_with_another, series_bookings, series_letter
+from deskraft.node.delivery.series_mail import is_mailed_with_another, series_bookings, series_email
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.smtp import ATTEMPT_SECONDS, MailServer
 from deskraft.node.replica import UnavailableError
@@ -116,23 +116,23 @@ class MailTransport:
         event = delivery.event
         if isinstance(event, ReportDue):
             try:
-                letter = await report_of(
+                email = await report_of(
                     delivery.state, delivery.archive, event.user_id, settings.language, event.month
                 )
             except UnavailableError as error:
                 return Retry(str(error))
         else:
-            letter = self._letter(delivery, settings)
-        if letter is None:
+            email = self._email(delivery, settings)
+        if email is None:
             return Delivered()
-        make = self._mail(delivery, settings, letter)
+        make = self._mail(delivery, settings, email)
         return await self._server.send(settings.address, await asyncio.to_thread(make))
 
     async def send_test(self, address: str, language: Language, name: str, now_ms: int) -> tuple[bool, str]:
         """Send a test mail; whether it was accepted, and the server's reply. It logs in afresh and leaves real deliveries unaffected."""
         subject, opening = _TEST[language]
-        letter = MailContent(language, subject, opening.format(cluster=self._sender.cluster))
-        data = await asyncio.to_thread(mail_of, letter, self._sender, address, f"test.{name}", now_ms)
+        email = MailContent(language, subject, opening.format(cluster=self._sender.cluster))
+        data = await asyncio.to_thread(mail_of, email, self._sender, address, f"test.{name}", now_ms)
         server = MailServer(self._smtp, self._sender.addr_spec)
         result = await server.send(address, data)
         return (True, server.last_reply) if isinstance(result, Delivered) else (False, result.why)
@@ -140,7 +140,7 @@ class MailTransport:
     async def close(self) -> None:
         """Nothing is kept between mails."""
 
-    def _mail(self, delivery: Delivery, settings: Notifications, letter: MailContent) -> Callable[[], bytes]:
+    def _mail(self, delivery: Delivery, settings: Notifications, email: MailContent) -> Callable[[], bytes]:
         """A function that renders the message without access to the state."""
         event, cluster = delivery.event, self._sender.cluster
         # That of a colleague is no business of this mail's headers.
@@ -154,10 +154,10 @@ class MailTransport:
         if isinstance(event, AttendeeNotified):
             calendar = meeting_calendar(event, delivery.state)
         if settings.user_id and not isinstance(event, _COMPLETE):
-            letter = mail_content.with_footer(letter, cluster, self._page_url)
+            email = mail_content.with_footer(email, cluster, self._page_url)
         return partial(
             mail_of,
-            letter,
+            email,
             self._sender,
             settings.address,
             f"{delivery.event_id}.{event.at_ms}",
@@ -167,7 +167,7 @@ class MailTransport:
             series=series,
         )
 
-    def _letter(self, delivery: Delivery, settings: Notifications) -> MailContent | None:
+    def _email(self, delivery: Delivery, settings: Notifications) -> MailContent | None:
         match delivery.event:
             case NotificationsSet():
                 code = self._codes.code(settings.user_id, settings.address)
@@ -177,9 +177,9 @@ class MailTransport:
                 return self._invitation(delivery, invitation_id)
             case AttendeeNotified() as event:
                 links = () if event.user_id else self._guest_links(event, settings.address)
-                return meeting_letter(event, delivery.state, settings.language, *links)
+                return meeting_email(event, delivery.state, settings.language, *links)
             case AssignmentChanged() as event:
-                return assignment_letter(event, delivery.state, settings.language)
+                return assignment_email(event, delivery.state, settings.language)
             case ResetAsked(user_id=user_id):
                 secret = self._resets.of(delivery.state.accounts.resets[user_id])
                 if secret is None:
@@ -203,7 +203,7 @@ class MailTransport:
             case BookingReminded(booking=booking):
                 return mail_content.reminding(booking, delivery.state, settings.language, delivery.now_ms)
             case event if bookings := series_bookings(event, delivery.state):
-                return series_letter(event, bookings, delivery.state, settings.language)
+                return series_email(event, bookings, delivery.state, settings.language)
             case event:
                 return mail_content.about(event, delivery.state, settings.language)
 

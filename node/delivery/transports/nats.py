@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from deskraft.node.config.delivery import Nats, NatsTls
-from deskraft.node.config.yaml_source import Mistake
+from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.protocol import Event
@@ -69,9 +69,11 @@ class NatsTransport:
     """Publishes to one stream. Made without a connection; `close` leaves it as new."""
 
     def __init__(self, cluster: str, config: Nats) -> None:
-        """Raises `Mistake` when nats-py is not installed or a file of `tls` is not usable."""
+        """Raises `ConfigValueError` when nats-py is not installed or a file of `tls` is not usable."""
         if importlib.util.find_spec("nats") is None:
-            raise Mistake("nats", "needs the package nats-py; install it with: pip install 'deskraft[nats]'")
+            raise ConfigValueError(
+                "nats", "needs the package nats-py; install it with: pip install 'deskraft[nats]'"
+            )
         self._cluster = cluster
         self._config = config
         self._subjects = f"{config.prefix}.{cluster}.>"
@@ -236,16 +238,16 @@ async def _closed(client: Client) -> None:
 
 
 def tls_context(key: str, files: NatsTls) -> ssl.SSLContext:
-    """For a client, from the files under that key of cluster.yml. Raises `Mistake`."""
+    """For a client, from the files under that key of cluster.yml. Raises `ConfigValueError`."""
     try:
         context = ssl.create_default_context(cafile=files.ca_file)
     except OSError as error:  # SSLError is one
-        raise Mistake(f"{key}.ca_file", f"not usable: {_line(error)}") from None
+        raise ConfigValueError(f"{key}.ca_file", f"not usable: {_line(error)}") from None
     if files.cert_file is not None:
         try:
             context.load_cert_chain(files.cert_file, files.key_file)
         except OSError as error:
-            raise Mistake(f"{key}.cert_file", f"not usable: {_line(error)}") from None
+            raise ConfigValueError(f"{key}.cert_file", f"not usable: {_line(error)}") from None
     return context
 
 

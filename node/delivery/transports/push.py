@@ -96,12 +96,12 @@ class PushTransport:
     def _message(self, delivery: Delivery, device: Device) -> bytes | None:
         event, state = delivery.event, delivery.state
         if isinstance(event, BookingReminded):
-            letter = mail_content.reminding(event.booking, state, device.language, delivery.now_ms)
+            email = mail_content.reminding(event.booking, state, device.language, delivery.now_ms)
         else:
-            letter = mail_content.about(event, state, device.language)
-        if letter is None:
+            email = mail_content.about(event, state, device.language)
+        if email is None:
             return None
-        message = {"title": letter.subject, "body": letter.opening, "tag": delivery.event_id}
+        message = {"title": email.subject, "body": email.opening, "tag": delivery.event_id}
         return msgspec.json.encode(message)
 
     async def close(self) -> None:

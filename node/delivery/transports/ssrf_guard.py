@@ -6,7 +6,7 @@ SSRF prevention; Standard Webhooks 1.0, "Server side request forgery"). So only 
 operator names in cluster.yml (`outbox.webhook_allow`).
 
 Invariants.
-- What is judged is what is connected to. A name is judged by nobody: it may have another address a moment later (DNS rebinding).
+- What is checked is what is connected to. A name is checked by nobody: it may have another address a moment later (DNS rebinding).
   `AllowedHosts.strict_socket` is called by the connector with the very socket address that it connects to next.
 - IPv4 is public unless a special-purpose registry says otherwise (RFC 6890); IPv6 is refused unless it is global unicast
   (2000::/3, RFC 4291), which leaves out loopback, unique-local, link-local, multicast, IPv4-mapped and NAT64 addresses by
@@ -179,8 +179,8 @@ def _plain_host(text: str) -> str | None:
     if address is not None:
         return str(address)
     name = text.lower().removesuffix(".")
-    sound = len(name) <= MAX_HOST_CHARACTERS and _NAME.fullmatch(name) and not _NUMERIC.fullmatch(name)
-    return name if sound else None
+    valid = len(name) <= MAX_HOST_CHARACTERS and _NAME.fullmatch(name) and not _NUMERIC.fullmatch(name)
+    return name if valid else None
 
 
 def address_of(host: str) -> Address | None:
@@ -201,7 +201,7 @@ def refusal_of(address: Address) -> str | None:
 
 
 def target_of(text: str) -> Target:
-    """Read a webhook's URL strictly. Raises BadUrlError. The address of its host is not judged here."""
+    """Read a webhook's URL strictly. Raises BadUrlError. The address of its host is not checked here."""
     if len(text) > MAX_URL_CHARACTERS:
         raise BadUrlError(f"longer than {MAX_URL_CHARACTERS} characters")
     if not _URL_CHARACTERS.fullmatch(text) or _NEVER_IN_URL.search(text):

@@ -41,7 +41,7 @@ class SyslogTransport:
     """Sends to one server."""
 
     def __init__(self, cluster: str, config: Syslog) -> None:
-        """Raises `Mistake` when a certificate file is not usable."""
+        """Raises `ConfigValueError` when a certificate file is not usable."""
         self._cluster = cluster
         self._config = config
         self._tls = None if config.tls is None else tls_context("syslog", config.tls)

@@ -31,7 +31,7 @@ from standardwebhooks.webhooks import Webhook as Signer
 from deskraft.node.delivery import chat_urls
 from deskraft.node.delivery.chat_errors import chat_error
 from deskraft.node.delivery.chat_messages import has_message, line_about, payload_of
-from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.sink_scheduler import MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Result, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts, BadUrlError, refuse_literal, target_of
@@ -191,9 +191,9 @@ class WebhookTransport:
             return False
         if webhook is None or not (webhook.types or webhook.space_ids):
             return webhook is not None
-        story = story_of(event)
-        return _is_of(story.type, webhook.types) and (
-            not webhook.space_ids or any(space_id in webhook.space_ids for space_id in story.spaces)
+        public_event = to_public_event(event)
+        return _is_of(public_event.type, webhook.types) and (
+            not webhook.space_ids or any(space_id in webhook.space_ids for space_id in public_event.spaces)
         )
 
     async def deliver(self, delivery: Delivery) -> Result:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import uvloop
 
-from deskraft.demo import LaunchError, say
+from deskraft.demo import LaunchError, log_progress
 from scripts import benchmark
 from scripts.tools.benchmarks import (
     backlog,
@@ -56,7 +56,7 @@ def _page(folder: Path) -> list[PageFigures]:
     from scripts.tools.benchmarks import page  # with Playwright, which the other cases do without
 
     if page.CHROMIUM is None:
-        say("page: left out, there is no Chromium")
+        log_progress("page: left out, there is no Chromium")
         return []
     return uvloop.run(page.run(folder))
 
@@ -70,7 +70,7 @@ def _installed(peers: list[str]) -> list[str]:
     }
     missing = [name for name in peers if name in finders and finders[name]() is None]
     for name in missing:
-        say(f"peer {name}: left out, it is not installed")
+        log_progress(f"peer {name}: left out, it is not installed")
     return [name for name in peers if name not in missing]
 
 
@@ -128,7 +128,7 @@ def main() -> int:
                     over_http.run(folder / "nodes", http_cases, "aiohttp" in chosen.peers, chosen.seconds)
                 )
             for case in (each for each in chosen.case if each in GOAL_CASES):
-                say(f"case {case}")
+                log_progress(f"case {case}")
                 (folder / f"case-{case}").mkdir()
                 figures |= uvloop.run(GOAL_CASES[case](folder / f"case-{case}", chosen))
             if "backlog" in chosen.case:
@@ -160,7 +160,7 @@ def main() -> int:
             )
             return 1
     figures |= table.figures_of(http_figures, series)
-    told = report.Report(
+    result = report.Report(
         report.machine(sync_ms, load_before, work_before_ms),
         chosen.seconds,
         http_figures,
@@ -183,13 +183,13 @@ def main() -> int:
         history=history,
         figures=figures,
     )
-    print(report.tables(told))
+    print(report.tables(result))
     if chosen.json is not None:
-        report.write_json(told, chosen.json)
-    if chosen.record and not told.violations:
-        recorded.record(told, commit, benchmark.arguments_of(chosen))
-    print(report.conclusion(told), flush=True)
-    return 1 if told.violations else 0
+        report.write_json(result, chosen.json)
+    if chosen.record and not result.violations:
+        recorded.record(result, commit, benchmark.arguments_of(chosen))
+    print(report.conclusion(result), flush=True)
+    return 1 if result.violations else 0
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from statistics import median
 
 from msgspec import Struct
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.benchmarks import cases, million, people
 from scripts.tools.benchmarks.catchup import CATCH_UP_SECONDS, PacedBookings, Phase, settled
@@ -57,9 +57,9 @@ async def run(folder: Path, seconds: float, rounds: int) -> tuple[list[Round], l
 
 
 async def _leader_id(address: tuple[str, int]) -> str:
-    asker = people.Asker(address)
-    _, answer = await asker.ask("GET", "/api/v1/cluster")
-    asker.close()
+    requester = people.Requester(address)
+    _, answer = await requester.request("GET", "/api/v1/cluster")
+    requester.close()
     return str(answer["leader_id"])
 
 
@@ -69,7 +69,7 @@ async def _round(
     ids = list(nodes.config.nodes)
     leader_id = await _leader_id(nodes.addresses[0])
     away = (ids.index(leader_id) + 1) % len(ids)
-    say(f"{ids[away]} is killed, and comes back to 100 MiB of log")
+    log_progress(f"{ids[away]} is killed, and comes back to 100 MiB of log")
     nodes.kill(away)
     others = {node_id: node.raft for node_id, node in nodes.config.nodes.items() if node_id != ids[away]}
     await write_backlog(

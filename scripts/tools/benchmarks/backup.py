@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from deskraft.client._async_client import Client
 from deskraft.client.models import BackupSchedule
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.restore_drill import drill
 from deskraft.node.storage.backup_key import RecoveryKey
@@ -63,7 +63,7 @@ async def run(folder: Path, seconds: float, bookings: int) -> BackupFigures:
     """Load for `seconds`, and then for as long as the backup takes."""
     key, kept = RecoveryKey.generate(), folder / "backups"
     kept.mkdir()
-    say("starting three nodes")
+    log_progress("starting three nodes")
     with Nodes(folder, cases.SPACES) as nodes:
         Keyring.add_backup_key(nodes.config.secret_file, key.backup_key)
         world = await pauses.aged(nodes, bookings)
@@ -72,7 +72,7 @@ async def run(folder: Path, seconds: float, bookings: int) -> BackupFigures:
         async with Client([f"http://{host}:{port}" for host, port in nodes.addresses]) as admin:
             await admin.login("admin", nodes.admin_password)
             term = (await admin.cluster()).term
-            say(f"requests of all kinds for {seconds:g} s, and then beside a backup")
+            log_progress(f"requests of all kinds for {seconds:g} s, and then beside a backup")
 
             async def back_up() -> tuple[Phase, Phase, int]:
                 await asyncio.sleep(WARM_UP_SECONDS)
@@ -88,7 +88,7 @@ async def run(folder: Path, seconds: float, bookings: int) -> BackupFigures:
             elections = (await admin.cluster()).term - term
         violations = [*tally.violations, *script.check(), *nodes.dead()]
         await settled(nodes, violations)
-    say("rehearsing the restore")
+    log_progress("rehearsing the restore")
     path, began = max(kept.glob("*.backup")), time.perf_counter()
     examined = await asyncio.to_thread(drill, path, key)
     violations += examined.faults

@@ -220,11 +220,11 @@ class Mix(Case):
 
     def next(self, user: int) -> Request:
         """One of all kinds."""
-        chance = self._random.random()
-        if chance >= WRITE_SHARE:
+        roll = self._random.random()
+        if roll >= WRITE_SHARE:
             reads = self._histories if self._random.random() < HISTORY_SHARE else self._pages
             return reads.next(user)
-        if self._own[user] and chance < WRITE_SHARE * CANCEL_SHARE:
+        if self._own[user] and roll < WRITE_SHARE * CANCEL_SHARE:
             chosen = self._own[user].pop()
             path = f"/api/v1/bookings/{chosen}/cancel"
             return Request(self.world.post(user, path, b""), _OK, chosen)
@@ -266,7 +266,7 @@ class Constant(Case):
         return self._requests[user]
 
     def done(self, user: int, request: Request, status: int, body: bytes) -> str | None:
-        """Nothing to judge."""
+        """Nothing to check."""
         return None
 
 

@@ -17,10 +17,10 @@ from pathlib import Path
 
 from msgspec import Struct
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, million, people
 from scripts.tools.benchmarks.over_http import quantile, until_ready
-from scripts.tools.benchmarks.people import Asker
+from scripts.tools.benchmarks.people import Requester
 from scripts.tools.benchmarks.processes import Nodes
 
 PER_SECOND = 150
@@ -78,19 +78,19 @@ class PacedBookings:
         await asyncio.gather(*(self._lane(number, began) for number in range(LANES)))
 
     async def _lane(self, number: int, began: float) -> None:
-        asker = Asker(self._addresses[number % len(self._addresses)])
+        requester = Requester(self._addresses[number % len(self._addresses)])
         for turn in count():
             due = began + (turn * LANES + number) / PER_SECOND
             await asyncio.sleep(max(0.0, due - time.perf_counter()))
             if self.ending:
                 break
             request = self._world.booking(number, next(self._world.hall_slots))
-            status, body = await asker.raw(request.data)
+            status, body = await requester.raw(request.data)
             self.done.append((due, time.perf_counter() - due))
             self.statuses[status] += 1
             if status not in request.expected and len(self.violations) < 10:
                 self.violations.append(f"catchup: status {status}: {body[:200]!r}")
-        asker.close()
+        requester.close()
 
     def phase(self, name: str, spans: list[tuple[float, float]]) -> Phase:
         """The bookings that were due within the spans."""
@@ -134,14 +134,14 @@ class _Watch:
 
 async def run(folder: Path, seconds: float, bookings: int) -> CatchupFigures:
     """All of it; `seconds` before and `seconds` after."""
-    say("starting three nodes")
+    log_progress("starting three nodes")
     with Nodes(folder, cases.SPACES) as nodes:
-        say(f"registering and logging in {people.USERS} users (two argon2 hashes each)")
+        log_progress(f"registering and logging in {people.USERS} users (two argon2 hashes each)")
         world = cases.World(await people.sign_in(nodes.addresses))
         await settled(nodes)
         for number in range(len(nodes.addresses)):
             nodes.kill(number)
-        say(f"giving two of them {bookings:,} bookings that the third has never seen")
+        log_progress(f"giving two of them {bookings:,} bookings that the third has never seen")
         size_bytes = await asyncio.to_thread(_age, nodes, bookings)
         for number in SERVING:
             nodes.restart(number)
@@ -172,10 +172,10 @@ async def _measured(nodes: Nodes, world: cases.World, seconds: float, size_bytes
     violations = load.violations
     try:
         await asyncio.sleep(1.0)
-        say(f"{PER_SECOND} bookings a second, for {seconds:g} s")
+        log_progress(f"{PER_SECOND} bookings a second, for {seconds:g} s")
         before = time.perf_counter()
         await asyncio.sleep(seconds)
-        say("the third starts")
+        log_progress("the third starts")
         nodes.restart(LATE)
         begun = await watch.until(1)
         paused = await watch.until(size_bytes // 2)
@@ -193,7 +193,7 @@ async def _measured(nodes: Nodes, world: cases.World, seconds: float, size_bytes
         fetched = await watch.until(size_bytes)
         await until_ready(nodes.addresses[LATE], CATCH_UP_SECONDS)
         installed = time.perf_counter()
-        say(f"caught up; {seconds:g} s more")
+        log_progress(f"caught up; {seconds:g} s more")
         await asyncio.sleep(seconds)
         after = time.perf_counter()
     finally:
@@ -231,9 +231,9 @@ async def settled(nodes: Nodes, violations: list[str] | None = None) -> None:
             while True:
                 seen = set()
                 for address in nodes.addresses:
-                    asker = Asker(address)
-                    _, answer = await asker.ask("GET", "/api/v1/cluster")
-                    asker.close()
+                    requester = Requester(address)
+                    _, answer = await requester.request("GET", "/api/v1/cluster")
+                    requester.close()
                     seen.add((answer["applied_index"], answer["digest"]))
                 if len(seen) == 1:
                     return

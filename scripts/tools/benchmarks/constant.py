@@ -14,7 +14,7 @@ from aiohttp import web
 _BODY = b'{"status":"confirmed"}'
 
 
-async def _answer(_: web.Request) -> web.Response:
+async def _respond(_: web.Request) -> web.Response:
     return web.Response(body=_BODY, content_type="application/json")
 
 
@@ -31,5 +31,5 @@ async def serve(app: web.Application) -> None:
 
 if __name__ == "__main__":
     constant = web.Application()
-    constant.router.add_route("*", "/{tail:.*}", _answer)
+    constant.router.add_route("*", "/{tail:.*}", _respond)
     uvloop.run(serve(constant))

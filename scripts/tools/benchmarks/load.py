@@ -250,7 +250,7 @@ class _Connection:
         self._transport.write(self._request.data)
 
     def received(self, data: bytes) -> None:
-        """A piece of an answer."""
+        """A chunk of an answer."""
         if self._buffer:
             data = self._buffer + data
         head = data.find(b"\r\n\r\n")

@@ -79,7 +79,7 @@ def last_index_of(config: Config, node_id: str) -> int:
     """The last entry in the journal of a member that is not running."""
     disk = RealDisk(directory_of(config, node_id))
     try:
-        identity = data_directory.read_identity(disk, config.cluster, node_id, config.birth)
+        identity = data_directory.read_identity(disk, config.cluster, node_id, config.initial_configuration)
         opened = data_directory.open_storage(disk, identity)
         opened.log.close()
         return opened.journal.last_index
@@ -93,7 +93,7 @@ def age(config: Config, node_id: str, index: int, ahead: int, count: int, space_
     """
     disk = RealDisk(directory_of(config, node_id))
     try:
-        identity = data_directory.read_identity(disk, config.cluster, node_id, config.birth)
+        identity = data_directory.read_identity(disk, config.cluster, node_id, config.initial_configuration)
         opened = data_directory.open_storage(disk, identity)
         opened.log.close()
         state, journal = opened.state, opened.journal

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from msgspec import Struct
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, people
 from scripts.tools.benchmarks.load import Load, Tally
-from scripts.tools.benchmarks.people import USERS, Asker, SetupFailedError, compose
+from scripts.tools.benchmarks.people import USERS, Requester, SetupFailedError, compose
 from scripts.tools.benchmarks.processes import Constants, Nodes, Servers
 
 WARM_UP_SECONDS = 0.5
@@ -180,9 +180,9 @@ async def measured_failure(nodes: Nodes, script: cases.Case, seconds: float) -> 
 
 
 async def _follower(nodes: Nodes) -> int:
-    asker = Asker(nodes.addresses[0])
-    _, seen = await asker.ask("GET", "/api/v1/cluster")
-    asker.close()
+    requester = Requester(nodes.addresses[0])
+    _, seen = await requester.request("GET", "/api/v1/cluster")
+    requester.close()
     return next(i for i, node_id in enumerate(nodes.config.nodes) if node_id != seen["leader_id"])
 
 
@@ -190,27 +190,27 @@ async def until_ready(address: tuple[str, int], within_seconds: float = RETURN_S
     """Wait until a node says that it can serve. Raises TimeoutError."""
     async with asyncio.timeout(within_seconds):
         while True:
-            asker = Asker(address)
+            requester = Requester(address)
             with contextlib.suppress(OSError, EOFError):  # it is only starting
-                status, _ = await asker.raw(compose("GET", "/readyz", b"", b""))
+                status, _ = await requester.raw(compose("GET", "/readyz", b"", b""))
                 if status == 200:
                     return
-            asker.close()
+            requester.close()
             await asyncio.sleep(READY_POLL_SECONDS)
 
 
 async def run(folder: Path, names: list[str], with_constant: bool, seconds: float) -> list[Figures]:
     """Measure the named cases; their figures."""
     found: list[Figures] = []
-    say("starting three nodes")
+    log_progress("starting three nodes")
     with Nodes(folder, cases.SPACES) as nodes, contextlib.ExitStack() as stack:
-        say(f"registering and logging in {USERS} users (two argon2 hashes each)")
+        log_progress(f"registering and logging in {USERS} users (two argon2 hashes each)")
         users = await people.sign_in(nodes.addresses)
         world = cases.World(users)
         await prepare(nodes.addresses, world)
         constants = stack.enter_context(Constants()) if with_constant else None
         for name in names:
-            say(f"case {name}")
+            log_progress(f"case {name}")
             world.users[:] = await people.renew(nodes.addresses, world.users)
             script = cases.CASES[name](world)
             try:
@@ -230,10 +230,10 @@ async def run(folder: Path, names: list[str], with_constant: bool, seconds: floa
             for dead in nodes.dead():
                 figures.violations.append(dead)
             found.append(figures)
-        say("auditing: reading back every booking")
+        log_progress("auditing: reading back every booking")
         world.users[:] = await people.renew(nodes.addresses, world.users)
         wrong = await people.audit(nodes.addresses, world.users, world.ledger)
-        say(f"audited {world.ledger.total()} bookings")
+        log_progress(f"audited {world.ledger.total()} bookings")
         found[-1].violations += wrong
     return found
 
@@ -241,16 +241,16 @@ async def run(folder: Path, names: list[str], with_constant: bool, seconds: floa
 async def prepare(addresses: list[tuple[str, int]], world: cases.World) -> None:
     """Take slots of `hq`, so that every user has a booking on each day that is read, and a full page of history."""
     script = cases.Prepare(world)
-    say(f"booking {len(script.slots)} slots to look at")
+    log_progress(f"booking {len(script.slots)} slots to look at")
 
     async def some(first: int) -> None:
-        asker = Asker(addresses[first % len(addresses)])
+        requester = Requester(addresses[first % len(addresses)])
         for number in range(first, len(script.slots), USERS):
             user, slot = number % USERS, script.slots[number]
-            status, body = await asker.patiently(world.booking(user, slot).data)
+            status, body = await requester.patiently(world.booking(user, slot).data)
             wrong = world.ledger.booked(user, slot, cases.booking_id(body) or "") if status == 201 else status
             if wrong is not None:
                 raise SetupFailedError(f"{slot} cannot be booked: {wrong} {body!r}")
-        asker.close()
+        requester.close()
 
     await asyncio.gather(*map(some, range(USERS)))

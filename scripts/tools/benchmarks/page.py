@@ -23,9 +23,9 @@ from typing import Any, NamedTuple
 
 from playwright.async_api import Browser, Page, async_playwright
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks.page_figures import PageFigures
-from scripts.tools.benchmarks.people import Asker, SetupFailedError
+from scripts.tools.benchmarks.people import Requester, SetupFailedError
 from scripts.tools.benchmarks.processes import Nodes
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
@@ -99,20 +99,20 @@ class _Work(NamedTuple):
 async def run(folder: Path) -> list[PageFigures]:
     """Measure both."""
     with Nodes(folder, [SPACE]) as nodes:
-        say(f"page: {SEATS} seats × {HOURS} hours in Chromium")
+        log_progress(f"page: {SEATS} seats × {HOURS} hours in Chromium")
         day = datetime.now(UTC).date() + timedelta(days=1)
-        asker = Asker(nodes.addresses[1])
-        header = await _logged_in(asker)
-        await _fill(asker, header, day.isoformat())
+        requester = Requester(nodes.addresses[1])
+        header = await _logged_in(requester)
+        await _fill(requester, header, day.isoformat())
         url = "http://{}:{}/#/book?space=large&date={}".format(*nodes.addresses[0], day.isoformat())
         async with async_playwright() as playwright:
             browser = await playwright.chromium.launch(
                 executable_path=CHROMIUM, chromium_sandbox=os.getuid() != 0
             )
             drawn = [await _first_render(browser, url) for _ in range(VISITORS)]
-            changed, waits = await _changes(browser, url, asker, header, day.isoformat())
+            changed, waits = await _changes(browser, url, requester, header, day.isoformat())
             await browser.close()
-        asker.close()
+        requester.close()
     return [
         _figures("first render", drawn),
         _figures("change of another", changed, sorted(waits)[len(waits) // 2]),
@@ -134,28 +134,28 @@ def _figures(name: str, works: list[_Work], shown_after_ms: float | None = None)
     )
 
 
-async def _logged_in(asker: Asker) -> bytes:
+async def _logged_in(requester: Requester) -> bytes:
     body = {"login": "page", "password": PASSWORD}
-    status, _ = await asker.ask("POST", "/api/v1/auth/register", body)
+    status, _ = await requester.request("POST", "/api/v1/auth/register", body)
     if status != 201:
         raise SetupFailedError(f"register: {status}")
-    status, tokens = await asker.ask("POST", "/api/v1/auth/login", body)
+    status, tokens = await requester.request("POST", "/api/v1/auth/login", body)
     if status != 200:
         raise SetupFailedError(f"login: {status}")
     return f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
 
 
-async def _book(asker: Asker, header: bytes, seat: int, day: str, hour: int) -> None:
+async def _book(requester: Requester, header: bytes, seat: int, day: str, hour: int) -> None:
     body = {"space_id": "large", "seat_id": f"S{seat:03}", "starts_at": f"{day}T{hour:02}:00:00+03:00"}
-    status, answer = await asker.ask("POST", "/api/v1/bookings", body, header)
+    status, answer = await requester.request("POST", "/api/v1/bookings", body, header)
     if status != 201:
         raise SetupFailedError(f"book: {status} {answer}")
 
 
-async def _fill(asker: Asker, header: bytes, day: str) -> None:
+async def _fill(requester: Requester, header: bytes, day: str) -> None:
     """A lively day: every other seat has a booking already."""
     for seat in range(2, SEATS + 1, 2):
-        await _book(asker, header, seat, day, 8 + seat % HOURS)
+        await _book(requester, header, seat, day, 8 + seat % HOURS)
 
 
 async def _drawn(page: Page, url: str) -> None:
@@ -213,7 +213,7 @@ async def _first_render(browser: Browser, url: str) -> _Work:
 
 
 async def _changes(
-    browser: Browser, url: str, asker: Asker, header: bytes, day: str
+    browser: Browser, url: str, requester: Requester, header: bytes, day: str
 ) -> tuple[list[_Work], list[float]]:
     """One booking after the other, each on a seat and at an hour that was free."""
     page = await _visitor(browser)
@@ -221,8 +221,8 @@ async def _changes(
     works, waits = [], []
 
     async def change(seat: int, hour: int) -> None:
-        asker.close()  # the node may have closed it, for nothing was asked while the trace was read
-        await _book(asker, header, seat, day, hour)
+        requester.close()  # the node may have closed it, for nothing was asked while the trace was read
+        await _book(requester, header, seat, day, hour)
         answered = time.perf_counter()
         async with asyncio.timeout(DRAW_SECONDS):
             await page.evaluate("window.shown")

@@ -18,7 +18,7 @@ from statistics import median
 from playwright.async_api import CDPSession, Page, async_playwright
 
 from scripts.tools.benchmarks.page import CHROMIUM, SETTLED, SPACE
-from scripts.tools.benchmarks.people import Asker, SetupFailedError
+from scripts.tools.benchmarks.people import Requester, SetupFailedError
 from scripts.tools.benchmarks.processes import Nodes
 
 DESKS, DESKS_IN_A_ROW = 1_000, 40
@@ -47,13 +47,15 @@ new PerformanceObserver((list) => taps.push(...list.getEntries().filter((each) =
     .observe({{ type: "event", durationThreshold: {REPORTED_FROM_MS} }});"""
 
 
-async def _furnish(asker: Asker, password: str, day: str) -> None:
+async def _furnish(requester: Requester, password: str, day: str) -> None:
     """Place every desk on the plan, name two parts of the day, and book every third desk."""
-    _, tokens = await asker.ask("POST", "/api/v1/auth/login", {"login": "admin", "password": password})
+    _, tokens = await requester.request(
+        "POST", "/api/v1/auth/login", {"login": "admin", "password": password}
+    )
     header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
 
     async def call(method: str, path: str, body: dict[str, object]) -> None:
-        status, answer = await asker.ask(method, f"/api/v1/{path}", body, header)
+        status, answer = await requester.request(method, f"/api/v1/{path}", body, header)
         if status >= 300:
             raise SetupFailedError(f"{path}: {status} {answer}")
 
@@ -103,9 +105,9 @@ async def measure(folder: Path) -> dict[str, list[tuple[float, float]]]:
     space = {**SPACE, "slot_minutes": 30, "seats": [f"D{at}" for at in range(DESKS)]}
     day = (datetime.now(UTC).date() + timedelta(days=2)).isoformat()
     with Nodes(folder, [space]) as nodes:
-        asker = Asker(nodes.addresses[0])
-        await _furnish(asker, nodes.admin_password, day)
-        asker.close()
+        requester = Requester(nodes.addresses[0])
+        await _furnish(requester, nodes.admin_password, day)
+        requester.close()
         async with async_playwright() as playwright:
             browser = await playwright.chromium.launch(
                 executable_path=CHROMIUM, chromium_sandbox=os.getuid() != 0

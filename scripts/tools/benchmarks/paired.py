@@ -17,10 +17,10 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, over_http, people
 from scripts.tools.benchmarks.load import Load
-from scripts.tools.benchmarks.people import USERS, Asker, SetupFailedError
+from scripts.tools.benchmarks.people import USERS, Requester, SetupFailedError
 from scripts.tools.benchmarks.processes import ROOT, Constants, Nodes, Servers
 
 OURS = "this tree"
@@ -89,13 +89,13 @@ async def run(folder: Path, chosen: argparse.Namespace) -> tuple[list[Series], l
         for case in (name for name in chosen.case if name in cases.CASES):
             measured += await in_turns(case, [*systems, constant], chosen.rounds, chosen.seconds, wrong)
         for system in systems:
-            say(f"auditing {system.name}: {system.world.ledger.total():,} bookings")
+            log_progress(f"auditing {system.name}: {system.world.ledger.total():,} bookings")
             wrong += [f"{system.name}: {text}" for text in await audit(system)]
     return measured, wrong
 
 
 async def _start(stack: ExitStack, name: str, folder: Path, chosen: argparse.Namespace) -> System:
-    say(f"starting {name}")
+    log_progress(f"starting {name}")
     servers: Nodes | Servers
     if name in chosen.peers:
         from scripts.tools.benchmarks.peers import clusters  # with asyncpg, which comes with the tests
@@ -152,7 +152,7 @@ async def in_turns(
         script.may_fail = system.name == "rqlite"  # its leader steps down when the machine is slow
         turns.append((system, script, Series(case, system.name)))
     for number in range(rounds):
-        say(f"case {case}, round {number + 1} of {rounds}")
+        log_progress(f"case {case}, round {number + 1} of {rounds}")
         for system, script, series in turns[:: -1 if number % 2 else 1]:
             load = Load(system.servers.addresses, USERS, script)
             figures = over_http.figures_of(
@@ -177,9 +177,9 @@ async def audit(system: System) -> list[str]:
     slot = next(world.arena_slots)
 
     async def race(user: int) -> int:
-        asker = Asker(addresses[user % len(addresses)])
-        status, body = await asker.patiently(world.booking(user, slot).data)
-        asker.close()
+        requester = Requester(addresses[user % len(addresses)])
+        status, body = await requester.patiently(world.booking(user, slot).data)
+        requester.close()
         if status == 201:
             world.ledger.booked(user, slot, cases.booking_id(body) or "")
         return status

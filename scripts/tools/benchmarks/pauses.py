@@ -13,12 +13,12 @@ from pathlib import Path
 
 from msgspec import Struct
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, million, people
 from scripts.tools.benchmarks.catchup import settled
 from scripts.tools.benchmarks.load import Load
 from scripts.tools.benchmarks.over_http import WARM_UP_SECONDS, until_ready
-from scripts.tools.benchmarks.people import USERS, Asker, compose
+from scripts.tools.benchmarks.people import USERS, Requester, compose
 from scripts.tools.benchmarks.processes import Nodes
 
 AHEAD_ENTRIES = 1_000
@@ -43,10 +43,10 @@ class PauseFigures(Struct):
 
 async def run(folder: Path, seconds: float, bookings: int) -> tuple[list[PauseFigures], list[str]]:
     """The figures of each node, and what was violated."""
-    say("starting three nodes")
+    log_progress("starting three nodes")
     with Nodes(folder, cases.SPACES) as nodes:
         world = await aged(nodes, bookings)
-        say(f"requests of all kinds for {seconds:g} s, and people who register")
+        log_progress(f"requests of all kinds for {seconds:g} s, and people who register")
         before = [await _samples(address) for address in nodes.addresses]
         resident_before = nodes.resident_mb()
         joining = asyncio.create_task(_register(nodes.addresses))
@@ -71,12 +71,12 @@ async def run(folder: Path, seconds: float, bookings: int) -> tuple[list[PauseFi
 
 async def aged(nodes: Nodes, bookings: int) -> cases.World:
     """Log the users in, and restart the nodes with that many bookings."""
-    say(f"registering and logging in {USERS} users (two argon2 hashes each)")
+    log_progress(f"registering and logging in {USERS} users (two argon2 hashes each)")
     world = cases.World(await people.sign_in(nodes.addresses))
     await settled(nodes)
     for number in range(len(nodes.addresses)):
         nodes.kill(number)
-    say(f"giving all of them {bookings:,} bookings")
+    log_progress(f"giving all of them {bookings:,} bookings")
     await asyncio.to_thread(_age, nodes, bookings)
     for number in range(len(nodes.addresses)):
         nodes.restart(number)
@@ -97,18 +97,18 @@ def _age(nodes: Nodes, bookings: int) -> None:
 
 async def _register(addresses: list[tuple[str, int]]) -> None:
     """New people one after the other: users, sessions and remembered outcomes that come to stay."""
-    asker, number = Asker(addresses[0]), 0
+    requester, number = Requester(addresses[0]), 0
     while True:
         body = {"login": f"late-{number}", "password": "a long pass phrase"}
-        await asker.ask("POST", "/api/v1/auth/register", body)
-        await asker.ask("POST", "/api/v1/auth/login", body)
+        await requester.request("POST", "/api/v1/auth/register", body)
+        await requester.request("POST", "/api/v1/auth/login", body)
         number += 1
 
 
 async def _samples(address: tuple[str, int]) -> dict[tuple[str, str], float]:
-    asker = Asker(address)
-    _, text = await asker.raw(compose("GET", "/metrics", b"", b""))
-    asker.close()
+    requester = Requester(address)
+    _, text = await requester.raw(compose("GET", "/metrics", b"", b""))
+    requester.close()
     return samples_of(text.decode())
 
 

@@ -36,14 +36,14 @@ class User(NamedTuple):
     header: bytes
 
 
-class Asker:
+class Requester:
     """One keep-alive connection for what is not measured."""
 
     def __init__(self, address: tuple[str, int]) -> None:
         self._address = address
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
 
-    async def ask(
+    async def request(
         self, method: str, path: str, body: object = None, header: bytes = b""
     ) -> tuple[int, dict[str, Any]]:
         """One request and its answer; "not now" is asked again."""
@@ -111,16 +111,16 @@ async def sign_in(addresses: list[tuple[str, int]], count: int = USERS) -> list[
 
     async def one(number: int) -> User:
         async with room:
-            asker = Asker(addresses[number % len(addresses)])
+            requester = Requester(addresses[number % len(addresses)])
             body = credentials(number)
             login = body["login"]
-            status, answer = await asker.ask("POST", "/api/v1/auth/register", body)
+            status, answer = await requester.request("POST", "/api/v1/auth/register", body)
             if status not in (201, 409):  # taken: an earlier attempt was carried out and not answered in time
                 raise SetupFailedError(f"{login} cannot register: {status} {answer}")
-            status, answer = await asker.ask("POST", "/api/v1/auth/login", body)
+            status, answer = await requester.request("POST", "/api/v1/auth/login", body)
             if status != 200:
                 raise SetupFailedError(f"{login} cannot log in: {status} {answer}")
-            asker.close()
+            requester.close()
             return _user(login, answer)
 
     return list(await asyncio.gather(*map(one, range(count))))
@@ -130,15 +130,15 @@ async def renew(addresses: list[tuple[str, int]], users: list[User]) -> list[Use
     """The same users with new tokens: those of before live for 15 minutes only."""
 
     async def some(first: int) -> list[tuple[int, User]]:
-        asker = Asker(addresses[first])
+        requester = Requester(addresses[first])
         renewed = []
         for number in range(first, len(users), len(addresses)):
             body = {"refresh_token": users[number].refresh_token}
-            status, answer = await asker.ask("POST", "/api/v1/auth/refresh", body)
+            status, answer = await requester.request("POST", "/api/v1/auth/refresh", body)
             if status != 200:
                 raise SetupFailedError(f"{users[number].login} cannot renew: {status} {answer}")
             renewed.append((number, _user(users[number].login, answer)))
-        asker.close()
+        requester.close()
         return renewed
 
     parts = await asyncio.gather(*map(some, range(len(addresses))))
@@ -182,23 +182,23 @@ async def read_back(addresses: list[tuple[str, int]], users: list[User], ledger:
     holders: dict[Slot, str] = {}
 
     async def some(first: int) -> None:
-        asker = Asker(addresses[first])
+        requester = Requester(addresses[first])
         for number in range(first, len(users), len(addresses)):
-            found = await bookings_of(asker, users[number])
-            violations.extend(judge(ledger, number, found, holders))
-        asker.close()
+            found = await bookings_of(requester, users[number])
+            violations.extend(check(ledger, number, found, holders))
+        requester.close()
 
     await asyncio.gather(*map(some, range(len(addresses))))
     return violations
 
 
-async def bookings_of(asker: Asker, user: User) -> dict[str, dict[str, Any]]:
+async def bookings_of(requester: Requester, user: User) -> dict[str, dict[str, Any]]:
     """All of them, by id."""
     found: dict[str, dict[str, Any]] = {}
     cursor = ""
     while True:
         path = f"/api/v1/bookings?limit={PAGE_LIMIT}" + (f"&cursor={cursor}" if cursor else "")
-        status, answer = await asker.ask("GET", path, header=user.header)
+        status, answer = await requester.request("GET", path, header=user.header)
         if status != 200:
             raise SetupFailedError(f"the bookings of {user.login} cannot be read: {status} {answer}")
         found.update((item["id"], item) for item in answer["items"])
@@ -207,18 +207,18 @@ async def bookings_of(asker: Asker, user: User) -> dict[str, dict[str, Any]]:
             return found
 
 
-def judge(
+def check(
     ledger: Ledger, number: int, found: dict[str, dict[str, Any]], holders: dict[Slot, str]
 ) -> list[str]:
     wrong = []
-    told = ledger.confirmed[number]
-    for booking_id in told:
+    result = ledger.confirmed[number]
+    for booking_id in result:
         if booking_id not in found:
-            wrong.append(f"lost: booking {booking_id} of {told[booking_id]} was confirmed and is gone")
+            wrong.append(f"lost: booking {booking_id} of {result[booking_id]} was confirmed and is gone")
     for booking_id, item in found.items():
         if booking_id in ledger.earlier:
             continue
-        slot = told.get(booking_id)
+        slot = result.get(booking_id)
         expected = "cancelled" if booking_id in ledger.cancelled else "confirmed"
         if slot is None:
             wrong.append(f"booking {booking_id} was never confirmed to anybody")
@@ -238,12 +238,12 @@ def _utc(text: str) -> str:
 
 async def _differences(addresses: list[tuple[str, int]]) -> list[str]:
     """Wait until all nodes stand at one index; their digests must be equal there."""
-    askers = [Asker(address) for address in addresses]
+    askers = [Requester(address) for address in addresses]
     loop = asyncio.get_running_loop()
     give_up_at = loop.time() + EQUAL_SECONDS
     try:
         while True:
-            seen = [(await asker.ask("GET", "/api/v1/cluster"))[1] for asker in askers]
+            seen = [(await api_client.request("GET", "/api/v1/cluster"))[1] for api_client in askers]
             at = {(each["applied_index"], each["digest"]) for each in seen}
             if len(at) == 1:
                 return []
@@ -253,5 +253,5 @@ async def _differences(addresses: list[tuple[str, int]]) -> list[str]:
                 return [f"the nodes are not at one index after {EQUAL_SECONDS} s: {sorted(at)}"]
             await asyncio.sleep(RETRY_SECONDS)
     finally:
-        for asker in askers:
-            asker.close()
+        for requester in askers:
+            requester.close()

@@ -263,7 +263,7 @@ def wait_for_quiet_disk(folder: Path, seconds: float) -> None:
 
 
 def python_work_ms() -> float:
-    """CPU time of a fixed piece of Python. A machine that others share is slower from one minute to the next, and this tells."""
+    """CPU time of a fixed chunk of Python. A machine that others share is slower from one minute to the next, and this tells."""
     began = time.process_time()
     for turn in range(REFERENCE_TURNS):
         table = {f"{turn}:{number}": [number] for number in range(1_000)}

@@ -72,7 +72,7 @@ class Races:
             self.done.append(Race(day, release, reclaim, book))
             await asyncio.sleep(pause_seconds)
 
-    async def judge(self) -> list[str]:
+    async def check(self) -> list[str]:
         """Compare the answers with what the cluster has now."""
         released = (await self._client.assignments.get(FIXED_SPACE, self._id)).released
         booked = {
@@ -107,4 +107,4 @@ async def racing(cluster: ProcessCluster, seconds: float, wrong: list[str]) -> A
             task.cancel()
             (end,) = await asyncio.gather(task, return_exceptions=True)
         wrong += [f"the races for a fixed desk ended: {end!r}"] if isinstance(end, Exception) else []
-        wrong += await races.judge()
+        wrong += await races.check()

@@ -94,9 +94,9 @@ class RawPerson(Person):
         own = self.user_id, self._token
         self.user_id, self._token = account.user_id, account.token
         await self._list()
-        said = await self._write("cancel again", f"/api/v1/bookings/{account.cancelled}/cancel", {})
-        if said is not None and (said.status, said.body["status"]) != (200, "cancelled"):
-            self.storm.diary.strange.append(f"cancelling {account.cancelled} again: {said.body}")
+        response = await self._write("cancel again", f"/api/v1/bookings/{account.cancelled}/cancel", {})
+        if response is not None and (response.status, response.body["status"]) != (200, "cancelled"):
+            self.storm.diary.strange.append(f"cancelling {account.cancelled} again: {response.body}")
         self.storm.diary.looks_back += 1
         self.user_id, self._token = own
 
@@ -118,9 +118,9 @@ class RawPerson(Person):
 
     async def log_in(self) -> None:
         credentials = {"login": self.login, "password": PASSWORD}
-        said = await self._write("log in", "/api/v1/auth/login", credentials)
-        if said is not None and said.status == 200:
-            self._token = said.body["access_token"]
+        response = await self._write("log in", "/api/v1/auth/login", credentials)
+        if response is not None and response.status == 200:
+            self._token = response.body["access_token"]
 
     async def _who(self) -> str:
         while True:
@@ -130,10 +130,10 @@ class RawPerson(Person):
 
     async def book(self, seat: str, moment: datetime) -> Made | No | None:
         body = {"space_id": SPACE, "seat_id": seat, "starts_at": moment.isoformat()}
-        said = await self._write("book", "/api/v1/bookings", body)
-        if said is not None and said.status == 201:
-            self._check_stamp(said.body)
-        return self._made(said)
+        response = await self._write("book", "/api/v1/bookings", body)
+        if response is not None and response.status == 201:
+            self._check_stamp(response.body)
+        return self._made(response)
 
     def _check_stamp(self, booking: dict[str, Any]) -> None:
         """Log time is the median of the members' clocks, so it never runs ahead of the right one, whatever one of them shows."""
@@ -147,35 +147,35 @@ class RawPerson(Person):
             self._earlier.append(Account(self.user_id, self._token, booking, time.monotonic()))
         return made
 
-    def _made(self, said: Said | None) -> Made | No | None:
-        if said is None:
+    def _made(self, response: RawResponse | None) -> Made | No | None:
+        if response is None:
             return None
-        if said.status >= 400:
-            return No(said.code, said.index)
-        return Made(said.body["id"], *_place(said.body["revision"]))
+        if response.status >= 400:
+            return No(response.code, response.index)
+        return Made(response.body["id"], *_place(response.body["revision"]))
 
     async def read_availability(self, day: date) -> tuple[int, dict[str, list[int]]] | None:
-        said = await self._read("look", f"/api/v1/spaces/{SPACE}/availability?date={day.isoformat()}")
-        if said is None:
+        response = await self._read("look", f"/api/v1/spaces/{SPACE}/availability?date={day.isoformat()}")
+        if response is None:
             return None
         taken = {
             seat["id"]: [slot for slot, state in enumerate(seat["slots"]) if state in ("taken", "mine")]
-            for seat in said.body["seats"]
+            for seat in response.body["seats"]
         }
-        return said.index, taken
+        return response.index, taken
 
     async def list(self) -> tuple[int, list[Listed]] | None:
         found: list[Listed] = []
         path, index = "/history?limit=200", 0
         while True:
-            said = await self._read("history", path)
-            if said is None or (index and said.index != index):
+            response = await self._read("history", path)
+            if response is None or (index and response.index != index):
                 return None  # pages of different moments are no one answer
-            index = said.index
-            found += [_line(booking) for booking in said.body["items"]]
-            if not said.body["next"]:
+            index = response.index
+            found += [_line(booking) for booking in response.body["items"]]
+            if not response.body["next"]:
                 return index, found
-            path = f"/history?limit=200&cursor={said.body['next']}"
+            path = f"/history?limit=200&cursor={response.body['next']}"
 
     def choose_floor(self) -> None:
         self.sent = self.floor if self.rng.random() < SENDS_FLOOR else 0
@@ -187,33 +187,33 @@ class RawPerson(Person):
         start = self.rng.randrange(len(nodes))
         return (nodes[(start + step) % len(nodes)] for step in itertools.count())
 
-    async def _write(self, kind: str, path: str, body: dict[str, Any]) -> Said | None:
+    async def _write(self, kind: str, path: str, body: dict[str, Any]) -> RawResponse | None:
         """With one key on one node after the other, until it is known what became of it."""
         key = f"{self.name}-{self.rng.getrandbits(64):x}"
         sent_at = time.monotonic()
         for node in self._turns():
-            said = await self._ask(kind, node, "POST", path, body, key)
-            if said is not None and said.status < 500 and said.status not in (401, 429):
+            response = await self._request(kind, node, "POST", path, body, key)
+            if response is not None and response.status < 500 and response.status not in (401, 429):
                 if kind in ("book", "cancel"):
                     self.storm.diary.keys.append(
-                        Keyed(self.user_id, key, path, body, str(said.status), sent_at)
+                        Keyed(self.user_id, key, path, body, str(response.status), sent_at)
                     )
-                return said
+                return response
             if time.monotonic() > sent_at + SETTLE_SECONDS or self.storm.stopping.is_set():
                 return None
             await asyncio.sleep(self.rng.uniform(0.01, 0.05))
         return None
 
-    async def _read(self, kind: str, path: str) -> Said | None:
+    async def _read(self, kind: str, path: str) -> RawResponse | None:
         for node in itertools.islice(self._turns(), 2 * len(self._urls)):
-            said = await self._ask(kind, node, "GET", path, None, None)
-            if said is not None and said.status == 200:
-                return said
+            response = await self._request(kind, node, "GET", path, None, None)
+            if response is not None and response.status == 200:
+                return response
         return None
 
-    async def _ask(
+    async def _request(
         self, kind: str, node: str, method: str, path: str, body: dict[str, Any] | None, key: str | None
-    ) -> Said | None:
+    ) -> RawResponse | None:
         headers = {"Authorization": f"Bearer {self._token}"} if self._token else {}
         if key is not None:
             headers["Idempotency-Key"] = key
@@ -222,7 +222,7 @@ class RawPerson(Person):
         began = time.monotonic()
         self.storm.diary.asked[int(began)] += 1
         up = self.storm.up(node)
-        said: Said | None = None
+        response: RawResponse | None = None
         try:
             async with self._session.request(
                 method,
@@ -232,29 +232,31 @@ class RawPerson(Person):
                 timeout=aiohttp.ClientTimeout(total=ATTEMPT_SECONDS + 0.5),
             ) as answer:
                 document = await answer.json(content_type=None)
-                said = Said(
+                response = RawResponse(
                     answer.status,
                     int(answer.headers.get("Deskraft-Index", "0")),
                     document,
                 )
         except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
             pass  # no answer is an answer that counts against availability
-        code = "" if said is None else said.code
+        code = "" if response is None else response.code
         allowed = code in ("unavailable", "outcome-unknown") or (
-            code == "no-room" and kind in GROWING and self.storm.short_of_room()
+            code == "no-room" and kind in GROWING and self.storm.short_of_disk_space()
         )
-        if said is not None and said.status >= 500 and not allowed:
-            self.storm.diary.strange.append(f"{node} answered {method} {path} with {said.status} {said.body}")
+        if response is not None and response.status >= 500 and not allowed:
+            self.storm.diary.strange.append(
+                f"{node} answered {method} {path} with {response.status} {response.body}"
+            )
         if up and self.storm.up(node):  # a dead node owes no answer
-            status = 0 if said is None else said.status
-            final = said is not None and (said.status < 500 or code == "no-room")
+            status = 0 if response is None else response.status
+            final = response is not None and (response.status < 500 or code == "no-room")
             row = Call(began, time.monotonic() - began, kind, node, status, code, final, method == "POST")
             self.storm.diary.calls.append(row)
-        return said
+        return response
 
 
 @dataclass(frozen=True)
-class Said:
+class RawResponse:
     """One answer over HTTP."""
 
     status: int
@@ -295,7 +297,7 @@ class LibraryPerson(Person):
             except NoNodeAnswers:
                 continue
             except Refused as error:
-                no_room = error.code == "no-room" and self.storm.short_of_room()
+                no_room = error.code == "no-room" and self.storm.short_of_disk_space()
                 # Too much to do is an answer; that nobody of this name is known is not.
                 if error.status != 429 and not no_room:
                     self.storm.diary.strange.append(f"{login} was refused: {error.status} {error.code}")
@@ -340,7 +342,7 @@ class LibraryPerson(Person):
                 with self._counted(kind, write=True):
                     booking: Booking = await call(key)
             except Refused as error:
-                if error.code == "no-room" and not (kind in GROWING and self.storm.short_of_room()):
+                if error.code == "no-room" and not (kind in GROWING and self.storm.short_of_disk_space()):
                     self.storm.diary.strange.append(f"{kind} was refused for want of room")
                 if error.status not in (401, 429, 507):
                     return No(error.code, self.client.last_receipt[0])
@@ -373,4 +375,4 @@ class LibraryPerson(Person):
     async def list(self) -> tuple[int, list[Listed]] | None:
         with suppress(DeskraftError), self._counted("list", write=False):
             await self.client.bookings_page(when="upcoming")
-        return None  # not judged: pages may come from different moments, which the library does not expose
+        return None  # not checked: pages may come from different moments, which the library does not expose

@@ -155,8 +155,8 @@ class Consumers:
                 if answer.status == 401:
                     await self._renew()
                 return reader
-            async for piece in answer.content.iter_any():
-                for message in reader.feed(piece):
+            async for chunk in answer.content.iter_any():
+                for message in reader.feed(chunk):
                     if message.kind == "reset":
                         self.resets.append(f"the wanderer was asked to begin anew by {url}")
                     else:
@@ -191,7 +191,7 @@ class Consumers:
         while not heard() and time.monotonic() < give_up_at:  # noqa: ASYNC110 - what is waited for happens in other processes
             await asyncio.sleep(1.0)
 
-    def judge(self, operations: Sequence[Operation]) -> list[str]:
+    def check(self, operations: Sequence[Operation]) -> list[str]:
         """What is wrong with what was heard, given all that clients saw and the last list of every person."""
         wrong = list(self.resets)
         readers = {"the library's reader": self.by_library, "the wanderer": self.by_wandering}
@@ -201,7 +201,7 @@ class Consumers:
                 since = [each for each in heard if events and each.place >= events[0].place]
                 wrong += _differ(name, since, f"the feed of {node_id}", events)
         wrong += _differ("the library's reader", self.by_library, "the wanderer", self.by_wandering)
-        wrong += _against_answers(self.by_library, operations)
+        wrong += _against_responses(self.by_library, operations)
         arrived = self.receiver.deliveries()
         self.delivered, self.repeats = len(arrived), len(arrived) - len({each["id"] for each in arrived})
         committed = {event.id: event.subject for event in self.by_library}
@@ -246,7 +246,7 @@ def _differ(name: str, heard: Sequence[Event], other: str, wanted: Sequence[Even
     ]  # fmt: skip
 
 
-def _against_answers(heard: Iterable[Event], operations: Sequence[Operation]) -> list[str]:
+def _against_responses(heard: Iterable[Event], operations: Sequence[Operation]) -> list[str]:
     """Every booking and cancellation that was answered has one event, and no event names a booking that nobody has."""
     # The heavy faults' requests are not in the history.
     heard = [
@@ -255,13 +255,13 @@ def _against_answers(heard: Iterable[Event], operations: Sequence[Operation]) ->
     counts = Counter((event.type.rpartition(".")[2], event.subject.rpartition("/")[2]) for event in heard)
     wrong, there = [], set()
     for operation in operations:
-        ask = operation.ask
+        request = operation.request
         if isinstance(operation.answer, frozenset):
             there |= {line.booking for line in operation.answer if isinstance(line, Listed)}
-        elif operation.answer == "ok" and isinstance(ask, Book | Cancel):
-            what = "confirmed" if isinstance(ask, Book) else "cancelled"
-            if counts[what, ask.booking] != 1:
-                wrong.append(f"{counts[what, ask.booking]} events say that {ask.booking} was {what}")
+        elif operation.answer == "ok" and isinstance(request, Book | Cancel):
+            what = "confirmed" if isinstance(request, Book) else "cancelled"
+            if counts[what, request.booking] != 1:
+                wrong.append(f"{counts[what, request.booking]} events say that {request.booking} was {what}")
     wrong += [
         f"an event names booking {booking}, which nobody has" for _, booking in counts if booking not in there
     ]  # fmt: skip

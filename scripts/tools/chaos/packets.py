@@ -2,7 +2,7 @@
 
 What proxies cannot do: packets are lost, acknowledgements too, and TCP does with it what it does in the world: it sends again after
 longer and longer times, and a connection over a cut that heals is not at once what it was. A wire is here the direction of packets
-from one address to another, judged where they arrive.
+from one address to another, checked where they arrive.
 
 Everything is below the name space of this process, which `live_apart` makes, so nothing of the machine's own network is touched or
 reached, and nothing stays behind when this process ends, however it does.
@@ -86,7 +86,7 @@ class Space:
 
     def rule(self, text: str) -> None:
         """Lines for nft, all of them or none."""
-        _tool(*self.enter, "nft", "-f", "-", said=text)
+        _tool(*self.enter, "nft", "-f", "-", text=text)
 
     def suffer(self, source: str, weather: Weather) -> None:
         """What becomes of packets of that source from now on."""
@@ -201,9 +201,9 @@ def _new_space() -> int:
     return found[0]
 
 
-def _tool(*command: str, said: str = "") -> None:
+def _tool(*command: str, text: str = "") -> None:
     done = subprocess.run(
-        command, input=said, capture_output=True, text=True, timeout=TOOL_SECONDS, check=False
+        command, input=text, capture_output=True, text=True, timeout=TOOL_SECONDS, check=False
     )
     if done.returncode:
-        raise OSError(f"{' '.join(command)} {said}: {done.stderr.strip()}")
+        raise OSError(f"{' '.join(command)} {text}: {done.stderr.strip()}")

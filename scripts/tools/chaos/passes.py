@@ -18,7 +18,7 @@ import aiohttp
 from scripts.tools.chaos.people import FIRST_DAY, SPACE_RULES
 from scripts.tools.cluster.arena import new_key
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
-from scripts.tools.cluster.raw import PASSWORD, Raw, Said
+from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse
 
 PAID_SPACE = "paid"
 PASSES, TEAM, CASHIER = "/api/v1/admin/passes", "team", "cashier"
@@ -44,7 +44,7 @@ def complaints(
 
 
 class PassLoad:
-    """`work` during the storm, then `judge`."""
+    """`work` during the storm, then `check`."""
 
     def __init__(self, cluster: ProcessCluster, session: aiohttp.ClientSession, seed: int) -> None:
         self._cluster, self._rng = cluster, random.Random(f"passes {seed}")
@@ -52,15 +52,17 @@ class PassLoad:
         self._least = self._most = 0
         self.bookings = 0
 
-    async def _send(self, who: Raw, path: str, body: Any, method: str = "POST") -> Said | None:
+    async def _send(self, who: Raw, path: str, body: Any, method: str = "POST") -> RawResponse | None:
         """None: the outcome is not known."""
         key, until = new_key(), time.monotonic() + RETRY_SECONDS
         while time.monotonic() < until:
             with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError, ValueError):
-                said = await who.ask(self._rng.choice(list(self._cluster)), method, path, body, key=key)
-                if said.status < 300 or (said.status in (409, 422) and said.code != "not-yet"):
-                    return said
-                if said.status == 401 and who.token:
+                response = await who.request(
+                    self._rng.choice(list(self._cluster)), method, path, body, key=key
+                )
+                if response.status < 300 or (response.status in (409, 422) and response.code != "not-yet"):
+                    return response
+                if response.status == 401 and who.token:
                     who.token = ""
                     return None
             await asyncio.sleep(PAUSE_SECONDS)
@@ -68,8 +70,8 @@ class PassLoad:
 
     async def _log_in(self, who: Raw, login: str = CASHIER, password: str = PASSWORD) -> bool:
         who.token = ""
-        said = await self._send(who, "/api/v1/auth/login", {"login": login, "password": password})
-        who.token = said.body.get("access_token", "") if said else ""
+        response = await self._send(who, "/api/v1/auth/login", {"login": login, "password": password})
+        who.token = response.body.get("access_token", "") if response else ""
         return bool(who.token)
 
     async def _set_up(self) -> bool:
@@ -90,9 +92,9 @@ class PassLoad:
             (f"users/{made.body['id']}/staff", {"staff_of": [PAID_SPACE]}, "POST"),
         )
         for path, body, method in steps:
-            if (said := await self._send(self._admin, f"/api/v1/admin/{path}", body, method)) is None:
+            if (response := await self._send(self._admin, f"/api/v1/admin/{path}", body, method)) is None:
                 return False
-            assert said.status < 300, said
+            assert response.status < 300, response
         return True
 
     async def work(self, stopping: asyncio.Event) -> None:
@@ -106,24 +108,26 @@ class PassLoad:
                 continue
             if not self._least or rng.random() < 0.1:
                 self._most += 1
-                said = await self._send(self._cashier, PASSES, {"group_id": TEAM, "unit": "day", "amount": 1})
-                self._least += said is not None and said.status == 201
+                response = await self._send(
+                    self._cashier, PASSES, {"group_id": TEAM, "unit": "day", "amount": 1}
+                )
+                self._least += response is not None and response.status == 201
             elif live and rng.random() < 0.4:
                 await self._send(
                     self._cashier, f"/api/v1/bookings/{live.pop(rng.randrange(len(live)))}/cancel", {}
                 )
             else:
                 start = f"{FIRST_DAY + timedelta(rng.randrange(DAYS))}T{rng.randrange(24):02}:00:00Z"
-                said = await self._send(
+                response = await self._send(
                     self._cashier,
                     "/api/v1/bookings",
                     {"space_id": PAID_SPACE, "seat_id": "P1", "starts_at": start},
                 )
-                if said is not None and said.status == 201:
-                    live.append(said.body["id"])
+                if response is not None and response.status == 201:
+                    live.append(response.body["id"])
                     self.bookings += 1
 
-    async def judge(self) -> list[str]:
+    async def check(self) -> list[str]:
         """Once the members agree again."""
         if not self._least:
             return []

@@ -1,6 +1,6 @@
 """The workload of a chaos run and its history. The HTTP clients are in `scripts.tools.chaos.clients`.
 
-Every operation becomes an `Operation` of `scripts.tools.checkers.history`, which judges know nothing but; a row of `Call` is one
+Every operation becomes an `Operation` of `scripts.tools.checkers.history`, which checkers know nothing but; a row of `Call` is one
 HTTP request or one call of the library, for the picture and for availability. Seats are contended: few of them, on a day that moves on every
 few seconds, so that no part of the history grows beyond what a search can decide; people are new every few hundred operations for the same reason.
 """
@@ -18,7 +18,16 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, timedelta
 from typing import Any, NamedTuple
 
-from scripts.tools.checkers.history import Answer, Ask, Book, Cancel, Listed, Operation, ReadSeat, ReadUser
+from scripts.tools.checkers.history import (
+    Answer,
+    Book,
+    Cancel,
+    Listed,
+    Operation,
+    ReadSeat,
+    ReadUser,
+    Request,
+)
 
 SPACE = "storm"
 SEATS = ("S1", "S2", "S3", "S4")
@@ -84,20 +93,22 @@ class Diary:
     strange: list[str] = field(default_factory=list)  # answers that no document allows
     looks_back: int = 0  # at accounts whose cancelled bookings have settled
 
-    def begin(self, process: str, ask: Ask, floor: int = 0) -> int:
+    def begin(self, process: str, request: Request, floor: int = 0) -> int:
         """An operation is asked; its number."""
         number = len(self.operations)
-        self.operations.append(Operation(number, process, time.monotonic(), math.inf, ask, None, floor=floor))
+        self.operations.append(
+            Operation(number, process, time.monotonic(), math.inf, request, None, floor=floor)
+        )
         return number
 
     def complete(
-        self, number: int, answer: Answer, index: int, position: int = 0, ask: Ask | None = None
+        self, number: int, answer: Answer, index: int, position: int = 0, request: Request | None = None
     ) -> None:
         """It has been answered."""
         operation = self.operations[number]
         self.operations[number] = replace(
             operation,
-            ask=operation.ask if ask is None else ask,
+            request=operation.request if request is None else request,
             returned=time.monotonic(),
             answer=answer,
             index=index,
@@ -111,7 +122,7 @@ def cell_of(moment: datetime) -> int:
 
 
 def seat_name(seat: str, day: date) -> str:
-    """Seats are judged day by day: bookings of this load do not cross midnight."""
+    """Seats are checked day by day: bookings of this load do not cross midnight."""
     return f"{seat}@{day.isoformat()}"
 
 
@@ -126,7 +137,9 @@ class Storm:
         self.settle_seconds = math.inf  # until a cancelled booking may be archived, and a key is forgotten
         self.stopping = asyncio.Event()
         self.up: Callable[[str], bool] = lambda _node: True
-        self.short_of_room: Callable[[], bool] = lambda: False  # whether the disks are, or were a moment ago
+        self.short_of_disk_space: Callable[[], bool] = lambda: (
+            False
+        )  # whether the disks are, or were a moment ago
         self.abused: Callable[[], bool] = lambda: False  # whether somebody means harm now
 
     def day(self) -> date:
@@ -167,14 +180,14 @@ class Person:
         if self.storm.abused() and self.rng.random() < LOG_INS_UNDER_ABUSE:
             await self.log_in()
             return
-        dice = self.rng.random()
+        roll = self.rng.random()
         day = self.storm.day()
-        if dice < 0.35 or (dice < 0.55 and not self.live):
+        if roll < 0.35 or (roll < 0.55 and not self.live):
             seat, hour = self.rng.choice(SEATS), self.rng.randrange(HOURS)
             await self._book(seat, day, hour)
-        elif dice < 0.55:
+        elif roll < 0.55:
             await self._cancel(self.rng.choice(sorted(self.live)))
-        elif dice < 0.85:
+        elif roll < 0.85:
             await self._read_availability(day)
         else:
             await self._list()
@@ -182,12 +195,12 @@ class Person:
     async def _book(self, seat: str, day: date, hour: int) -> None:
         moment = datetime(day.year, day.month, day.day, hour, tzinfo=UTC)
         start = cell_of(moment)
-        ask = Book(self.user_id, seat_name(seat, day), start, start + SLOT_CELLS)
-        number = self.storm.diary.begin(self.name, ask)
+        request = Book(self.user_id, seat_name(seat, day), start, start + SLOT_CELLS)
+        number = self.storm.diary.begin(self.name, request)
         ended = await self.book(seat, moment)
         if isinstance(ended, Made):
             self.live[ended.booking] = seat, day
-            self._complete(number, "ok", ended.index, ended.position, ask._replace(booking=ended.booking))
+            self._complete(number, "ok", ended.index, ended.position, request._replace(booking=ended.booking))
         elif ended is not None:
             self._complete(number, ended.code, ended.index)
 
@@ -230,10 +243,10 @@ class Person:
             self._complete(number, frozenset(lines), index)
 
     def _complete(
-        self, number: int, answer: Answer, index: int, position: int = 0, ask: Ask | None = None
+        self, number: int, answer: Answer, index: int, position: int = 0, request: Request | None = None
     ) -> None:
         self.floor = max(self.floor, index)
-        self.storm.diary.complete(number, answer, index, position, ask)
+        self.storm.diary.complete(number, answer, index, position, request)
 
     # How it speaks.
 

@@ -23,7 +23,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 from matplotlib.ticker import MultipleLocator, NullFormatter
 
-from scripts.tools.chaos import judge
+from scripts.tools.chaos import checker
 from scripts.tools.chaos.faults import Struck
 from scripts.tools.chaos.faults.field import ABUSES
 
@@ -200,12 +200,14 @@ def _colour(kind: str) -> str:
 def _draw_recoveries(axis: Any, outcome: Outcome) -> None:
     """Each sample is a dot; the bar is the median. What is promised is on a quiet machine, and one member at a time."""
     rows = (
-        ("killed", judge.LEADER_GONE),
-        ("silent", judge.LEADER_SILENT),
-        ("handed over", judge.HANDED_OVER),
+        ("killed", checker.LEADER_GONE),
+        ("silent", checker.LEADER_SILENT),
+        ("handed over", checker.HANDED_OVER),
     )
     for row, (name, kinds) in enumerate(rows):
-        values = sorted(value * 1e3 for value in judge.recoveries(outcome.diary.calls, outcome.struck, kinds))
+        values = sorted(
+            value * 1e3 for value in checker.recoveries(outcome.diary.calls, outcome.struck, kinds)
+        )
         spots = [row + ((number * 0.618) % 1 - 0.5) * 0.45 for number in range(len(values))]
         axis.scatter(values, spots, s=22, color=ANSWERED, edgecolor=INK, lw=0.5, zorder=3)
         if values:

@@ -217,9 +217,9 @@ class Answered(NamedTuple):
 
 
 async def crowd(
-    made: Bench, connections: int, seconds: float, ask: Callable[[int, int], tuple[str, str, object]]
+    made: Bench, connections: int, seconds: float, request: Callable[[int, int], tuple[str, str, object]]
 ) -> Answered:
-    """So many connections that ask again as soon as they were answered. `ask` gives method, path and body by connection and turn."""
+    """So many connections that ask again as soon as they were answered. `request` gives method, path and body by connection and turn."""
     nodes = list(made.cluster)
     took: list[float] = []
     refused = 0
@@ -232,7 +232,7 @@ async def crowd(
             began = time.monotonic()
             if began > until:
                 return
-            method, path, body = ask(number, turn)
+            method, path, body = request(number, turn)
             async with made.session.request(
                 method, node.url + path, json=body, headers=made.headers
             ) as answer:

@@ -1,4 +1,4 @@
-"""A history as lines of JSON, so that it can be judged again. Each line is one operation of `scripts.tools.checkers.history`."""
+"""A history as lines of JSON, so that it can be checked again. Each line is one operation of `scripts.tools.checkers.history`."""
 
 from __future__ import annotations
 
@@ -8,9 +8,18 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from scripts.tools.checkers.history import Answer, Ask, Book, Cancel, Listed, Operation, ReadSeat, ReadUser
+from scripts.tools.checkers.history import (
+    Answer,
+    Book,
+    Cancel,
+    Listed,
+    Operation,
+    ReadSeat,
+    ReadUser,
+    Request,
+)
 
-_ASKS: dict[str, type[Book | Cancel | ReadSeat | ReadUser]] = {
+_REQUESTS: dict[str, type[Book | Cancel | ReadSeat | ReadUser]] = {
     kind.__name__: kind for kind in (Book, Cancel, ReadSeat, ReadUser)
 }
 
@@ -37,7 +46,7 @@ def _row(operation: Operation) -> dict[str, Any]:
         "process": operation.process,
         "invoked": operation.invoked,
         "returned": None if math.isinf(operation.returned) else operation.returned,
-        "ask": [type(operation.ask).__name__, *operation.ask],
+        "ask": [type(operation.request).__name__, *operation.request],
         "answer": str(answer)
         if isinstance(answer, int)
         else answer,  # bitmaps are larger than JSON's numbers
@@ -51,7 +60,7 @@ def _row(operation: Operation) -> dict[str, Any]:
 
 def _operation(row: dict[str, Any]) -> Operation:
     name, *fields = row["ask"]
-    ask: Ask = _ASKS[name](*fields)
+    request: Request = _REQUESTS[name](*fields)
     answer: Answer | None = row["answer"]
     if row["bits"]:
         answer = int(row["answer"])
@@ -62,7 +71,7 @@ def _operation(row: dict[str, Any]) -> Operation:
         row["process"],
         row["invoked"],
         math.inf if row["returned"] is None else row["returned"],
-        ask,
+        request,
         answer,
         row["level"],
         row["floor"],

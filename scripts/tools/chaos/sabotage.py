@@ -1,6 +1,6 @@
 """A member with a planted defect: `python -m scripts.tools.chaos.sabotage DEFECT node …` is `deskraft node …` without one of its guards.
 
-A judge that has never found anything has proven nothing. Each of these breaks one promise in the way in which systems of this kind
+A checker that has never found anything has proven nothing. Each of these breaks one promise in the way in which systems of this kind
 have broken it, and the storm of `test_sabotage` must turn red by it.
 """
 

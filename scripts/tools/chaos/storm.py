@@ -1,7 +1,7 @@
 """`./scripts/chaos`: a cluster of real processes, people at work, faults in random order, and a verdict.
 
-One seed decides the faults, their order, their victims' dice and what people ask; the machine decides the rest, so a seed repeats a
-storm in kind, not to the letter. `history.jsonl` holds all that clients saw, and `--judge FILE` judges it again without a cluster.
+One seed decides the faults, their order, their victims' random draws and what people ask; the machine decides the rest, so a seed repeats a
+storm in kind, not to the letter. `history.jsonl` holds all that clients saw, and `--judge FILE` checks it again without a cluster.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 
 import aiohttp
 
-from scripts.tools.chaos import judge, recorded, records, scaled, targets
+from scripts.tools.chaos import checker, recorded, records, scaled, targets
 from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import LibraryPerson, RawPerson
 from scripts.tools.chaos.consumers import CATCH_UP_SECONDS, Receiver, consuming
@@ -85,7 +85,7 @@ class Plan:
     warm_seconds: float = 3.0  # without faults, before and after them
     catch_up_seconds: float = CATCH_UP_SECONDS  # for readers and receivers, after the storm
     settle_seconds: float = 0.0  # until bookings are archived and keys forgotten; 0: as in the product
-    judge_latency: bool = False  # under heavy faults; it depends on the machine, so tests leave it off
+    checks_latency: bool = False  # under heavy faults; it depends on the machine, so tests leave it off
 
 
 @dataclass
@@ -98,16 +98,16 @@ class Outcome:
     diary: Diary
     struck: list[Struck]
     sights: list[Sight]
-    verdict: judge.Verdict
+    verdict: checker.Verdict
     figures: dict[str, Any]
 
 
 async def _watch(cluster: ProcessCluster, at: Field, sights: list[Sight]) -> None:
     while True:
         _note_ends(cluster, at)
-        for member, said in (await cluster.statuses()).items():
-            sights.append(Sight(time.monotonic(), member, said.role, said.term))
-            if said.role == "leader":
+        for member, response in (await cluster.statuses()).items():
+            sights.append(Sight(time.monotonic(), member, response.role, response.term))
+            if response.role == "leader":
                 at.leader = member
         await asyncio.sleep(WATCH_SECONDS)
 
@@ -170,7 +170,7 @@ async def _report_progress(storm: Storm, at: Field, until: float) -> None:
         gc.freeze()
         left = max(0.0, until - time.monotonic())
         faults = len(at.struck)
-        held = "/".join(str(judge.resident_bytes(node) >> 20) if node.alive else "-" for node in at.cluster)
+        held = "/".join(str(checker.resident_bytes(node) >> 20) if node.alive else "-" for node in at.cluster)
         print(
             f"  {len(storm.diary.calls)} requests, {faults} faults, {held} MiB, {left:.0f} s left", flush=True
         )
@@ -224,7 +224,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         cluster, network = await stack.enter_async_context(_cluster_of(plan, ids, folder, stage, receiver))
         at = Field(cluster, network, rng, receiver=receiver, stage=stage)
         storm.up = at.up
-        storm.short_of_room = at.short_of_room
+        storm.short_of_disk_space = at.short_of_disk_space
         storm.abused = at.abused
         urls = {node.id: network.api_url(node.id) for node in cluster}
         direct = {node.id: node.url for node in cluster}
@@ -250,7 +250,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
                     tasks.create_task(person.work())
                 tasks.create_task(passes.work(storm.stopping))
                 await asyncio.sleep(plan.warm_seconds)
-                before = {node.id: judge.footing(node) for node in cluster}
+                before = {node.id: checker.footing(node) for node in cluster}
                 until = time.monotonic() + plan.seconds
                 async with _doing(_report_progress(storm, at, until)):
                     await _strike(at, plan, until)
@@ -262,33 +262,33 @@ async def run(plan: Plan, folder: Path) -> Outcome:
                     await person.close()
             print("  the storm is over; judging", flush=True)
             calls = list(storm.diary.calls)
-            wrong, keys = await judge.keys_again(cluster, storm, session, rng)
+            wrong, keys = await checker.keys_again(cluster, storm, session, rng)
             await consumers.catch_up(plan.catch_up_seconds)
         wrong += storm.diary.strange + at.wrong
         try:
             await cluster.wait_until_equal(SETTLE_SECONDS)
         except (AssertionError, TimeoutError) as error:
             wrong.append(f"the members do not agree after the storm: {error}")
-        wrong += await judge.last_lists(cluster, storm, session)
-        wrong += await passes.judge()
-        wrong += consumers.judge(storm.diary.operations)
-        wrong_of_members, held = await judge.judge_members(cluster, before)
+        wrong += await checker.last_lists(cluster, storm, session)
+        wrong += await passes.check()
+        wrong += consumers.check(storm.diary.operations)
+        wrong_of_members, held = await checker.check_members(cluster, before)
         wrong += wrong_of_members
         wrong_of_files, archive = (
-            await judge.judge_archive(cluster, _limits(plan)) if plan.settle_seconds else ([], {})
+            await checker.check_archive(cluster, _limits(plan)) if plan.settle_seconds else ([], {})
         )
         wrong += wrong_of_files
-        honest = judge.honest(calls, at.struck)
+        honest = checker.honest(calls, at.struck)
         complaints = [served.complaint(kind) for kind, served in honest.items() if not served.enough]
         begun = [call for call in calls if call.began >= until - plan.seconds]  # not when all came at once
-        quiet = judge.in_quiet(begun, at.struck)
+        quiet = checker.in_quiet(begun, at.struck)
         if quiet.enough:
-            wrong += complaints + (judge.too_slow(honest, quiet) if plan.judge_latency else [])
+            wrong += complaints + (checker.too_slow(honest, quiet) if plan.checks_latency else [])
         elif honest:
             print(
                 f"  abuse is not judged, this machine is too busy: {quiet.complaint('in quiet')}", flush=True
             )
-        verdict = judge.judge_history(storm.diary.operations)
+        verdict = checker.check_client_history(storm.diary.operations)
         verdict.violations += wrong
         verdict.checked |= {
             "keys": keys,
@@ -303,8 +303,8 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     figures["heavy_requests"] = dict(at.heavy_requests)
     figures["heavy_cancellations"] = at.heavy_cancellations
     figures["in_quiet"] = quiet.figures()
-    figures["latency_judged"] = plan.judge_latency and quiet.enough and judge.fast_enough(quiet)
-    figures["returns"] = judge.returns(calls, at.returns)
+    figures["latency_judged"] = plan.checks_latency and quiet.enough and checker.fast_enough(quiet)
+    figures["returns"] = checker.returns(calls, at.returns)
     return Outcome(plan, began, ended, storm.diary, at.struck, sights, verdict, figures)
 
 
@@ -315,12 +315,12 @@ def _figures(calls: list[Any], struck: list[Struck]) -> dict[str, Any]:
     return {
         "requests": len(calls),
         "faults": dict(Counter(fault.kind for fault in struck)),
-        **judge.availability(calls),
-        "late": judge.late(calls),
-        "latency_ms": judge.spread([call.seconds for call in calls if call.final]),
-        "after_kill_of_leader": judge.spread(judge.recoveries(calls, struck, judge.LEADER_GONE)),
-        "after_silence_of_leader": judge.spread(judge.recoveries(calls, struck, judge.LEADER_SILENT)),
-        "after_handing_over": judge.spread(judge.recoveries(calls, struck, judge.HANDED_OVER)),
+        **checker.availability(calls),
+        "late": checker.late(calls),
+        "latency_ms": checker.spread([call.seconds for call in calls if call.final]),
+        "after_kill_of_leader": checker.spread(checker.recoveries(calls, struck, checker.LEADER_GONE)),
+        "after_silence_of_leader": checker.spread(checker.recoveries(calls, struck, checker.LEADER_SILENT)),
+        "after_handing_over": checker.spread(checker.recoveries(calls, struck, checker.HANDED_OVER)),
         "errors": dict(errors.most_common(20)),
     }
 
@@ -421,8 +421,8 @@ def main(argv: Sequence[str] | None = None) -> int:
             else "docs/operating/reliability.md is as recorded"
         )
         return 0
-    if given.judge is not None:
-        return _judge_again(given.judge)
+    if given.check is not None:
+        return _recheck(given.check)
     try:
         chosen = named(given.faults)
     except ValueError as error:
@@ -442,7 +442,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     seed = secrets.randbelow(1 << 31) if given.seed is None else given.seed
     plan = Plan(
         given.minutes * 60, given.nodes, chosen, seed, given.every, not given.one_at_a_time, given.people, given.rate,
-        network=given.network, settle_seconds=given.settle_minutes * 60, judge_latency=True,
+        network=given.network, settle_seconds=given.settle_minutes * 60, checks_latency=True,
     )  # fmt: skip
     print(
         f"seed {seed}: {plan.members} members, {given.minutes:g} minutes, network of {plan.network}, faults {', '.join(chosen)}",
@@ -473,7 +473,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if kind in GROUPS["heavy"]:
             quiet_ms = outcome.figures["in_quiet"]["p99_ms"]
             print(
-                f"{kind}: others' p99 {served['p99_ms']} ms, target {judge.P99_TARGET_MS}; without faults {quiet_ms}"
+                f"{kind}: others' p99 {served['p99_ms']} ms, target {checker.P99_TARGET_MS}; without faults {quiet_ms}"
                 + ("" if outcome.figures["latency_judged"] else "; not judged, this machine is too busy")
             )
     print(f"report: {given.report / 'report.html'}")
@@ -481,8 +481,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     return 0 if outcome.verdict.ok else 1
 
 
-def _judge_again(path: Path) -> int:
-    verdict = judge.judge_history(records.read(path))
+def _recheck(path: Path) -> int:
+    verdict = checker.check_client_history(records.read(path))
     for violation in verdict.violations[:5]:
         print(violation)
     print(

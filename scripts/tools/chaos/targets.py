@@ -147,11 +147,11 @@ async def _load(at: Bench) -> None:
         body = {"space_id": SPACE, "seat_id": seat, "starts_at": start.isoformat()}
         return "POST", "/api/v1/bookings", body
 
-    for what, ask in (("bookings", book), ("histories", lambda *_: ("GET", "/history?limit=10", None))):
-        said = await crowd(at, CONNECTIONS, LOAD_SECONDS, ask)
-        at.rates[what] = round(said.per_second)
-        at.seen[f"latency of {what}"] = said.seconds
-        at.failed += ["refused"] * said.refused
+    for what, request in (("bookings", book), ("histories", lambda *_: ("GET", "/history?limit=10", None))):
+        response = await crowd(at, CONNECTIONS, LOAD_SECONDS, request)
+        at.rates[what] = round(response.per_second)
+        at.seen[f"latency of {what}"] = response.seconds
+        at.failed += ["refused"] * response.refused
 
 
 FAST = (150.0, 500.0)

@@ -25,12 +25,12 @@ async def serve(address: str, path: Path) -> None:
 
         async def receive(request: web.Request) -> web.Response:
             body = await request.text()
-            chance = random.random()
-            if chance < AWAY_SHARE:
+            roll = random.random()
+            if roll < AWAY_SHARE:
                 return web.Response(status=503)
             out.write("\n" + json.dumps({"body": json.loads(body)}))
             out.flush()
-            if chance > 1 - SLOW_SHARE:
+            if roll > 1 - SLOW_SHARE:
                 await asyncio.sleep(SLOW_SECONDS)
             return web.Response(status=204)
 

@@ -21,7 +21,7 @@ import yaml
 from scripts.tools.cluster.cluster import ProcessCluster
 from scripts.tools.ports import free_ports
 
-PIECE_BYTES = 1 << 14
+CHUNK_BYTES = 1 << 14
 LATE_SECONDS = 0.05  # so much of a proxy's own lateness is made up for
 API = "api"  # the sender's name of a wire before an API
 
@@ -131,7 +131,7 @@ class ProxiedWire:
     async def _carry(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
         clock, pace = asyncio.get_running_loop().time, Pace()
         try:
-            while data := await source.read(PIECE_BYTES):
+            while data := await source.read(CHUNK_BYTES):
                 weather = self.weather
                 if weather.delay_seconds:
                     await asyncio.sleep(weather.delay_seconds)

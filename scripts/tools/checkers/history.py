@@ -59,7 +59,7 @@ class Listed(NamedTuple):
     start: int
 
 
-Ask = Book | Cancel | ReadSeat | ReadUser
+Request = Book | Cancel | ReadSeat | ReadUser
 Answer = str | int | frozenset[Listed]
 
 
@@ -71,7 +71,7 @@ class Operation:
     process: str
     invoked: float
     returned: float  # infinite while unknown
-    ask: Ask
+    request: Request
     answer: Answer | None  # None: unknown
     level: Level = "linearizable"
     floor: int = 0
@@ -80,12 +80,12 @@ class Operation:
 
     def __str__(self) -> str:
         end = "?" if math.isinf(self.returned) else f"{self.returned:.4f}"
-        answer = "unknown" if self.answer is None else self._answer_text()
+        answer = "unknown" if self.answer is None else self._response_text()
         at = f", entry {self.index}" if self.index else ""
-        return f"#{self.number} {self.process} [{self.invoked:.4f}, {end}] {self._ask_text()} -> {answer}{at}"
+        return f"#{self.number} {self.process} [{self.invoked:.4f}, {end}] {self._request_text()} -> {answer}{at}"
 
-    def _ask_text(self) -> str:
-        match self.ask:
+    def _request_text(self) -> str:
+        match self.request:
             case Book(user, seat, start, end, booking):
                 return f"{user} books {seat} cells {start}..{end - 1} as {booking or '(no name)'}"
             case Cancel(user, seat, booking):
@@ -95,8 +95,8 @@ class Operation:
             case ReadUser(user):
                 return f"reads the bookings of {user}"
 
-    def _answer_text(self) -> str:
-        match self.ask, self.answer:
+    def _response_text(self) -> str:
+        match self.request, self.answer:
             case ReadSeat(_, first, _), int(bits):
                 return "taken " + cells_text(first, bits)
             case _, frozenset() as listed:
@@ -143,32 +143,34 @@ def settled(operations: Sequence[Operation]) -> list[Operation]:
     """
     seen: dict[str, tuple[float, Listed, str]] = {}  # by booking: when it was first shown, and in whose list
     for operation in operations:
-        if isinstance(operation.ask, ReadUser) and isinstance(operation.answer, frozenset):
+        if isinstance(operation.request, ReadUser) and isinstance(operation.answer, frozenset):
             for line in operation.answer:
                 if line.booking not in seen or operation.returned < seen[line.booking][0]:
-                    seen[line.booking] = operation.returned, line, operation.ask.user
+                    seen[line.booking] = operation.returned, line, operation.request.user
     cancelled = {
-        operation.ask.booking: operation.returned
+        operation.request.booking: operation.returned
         for operation in sorted(operations, key=lambda operation: -operation.returned)
-        if isinstance(operation.ask, Cancel) and operation.answer == "ok"
+        if isinstance(operation.request, Cancel) and operation.answer == "ok"
     }
-    named = {operation.ask.booking for operation in operations if isinstance(operation.ask, Book)}
+    named = {operation.request.booking for operation in operations if isinstance(operation.request, Book)}
     free: dict[tuple[str, str, int], list[str]] = {}
     for booking in sorted(seen.keys() - named):
         _, line, user = seen[booking]
         free.setdefault((user, line.seat, line.start), []).append(booking)
     result = []
     for operation in sorted(operations, key=lambda operation: operation.invoked):
-        ask = operation.ask
-        if isinstance(ask, Book) and unknown(operation):
-            names = free.get((ask.user, ask.seat, ask.start))
-            if not ask.booking:
-                ask = ask._replace(booking=names.pop(0) if names else f"?{operation.number}")
+        request = operation.request
+        if isinstance(request, Book) and unknown(operation):
+            names = free.get((request.user, request.seat, request.start))
+            if not request.booking:
+                request = request._replace(booking=names.pop(0) if names else f"?{operation.number}")
             shown = min(
-                seen[ask.booking][0] if ask.booking in seen else math.inf,
-                cancelled.get(ask.booking, math.inf),
+                seen[request.booking][0] if request.booking in seen else math.inf,
+                cancelled.get(request.booking, math.inf),
             )
             answer = None if math.isinf(shown) else "ok"
-            operation = replace(operation, ask=ask, answer=answer, returned=max(shown, operation.invoked))
+            operation = replace(
+                operation, request=request, answer=answer, returned=max(shown, operation.invoked)
+            )
         result.append(operation)
     return result

@@ -30,7 +30,7 @@ MAX_STEPS = 400_000  # of one part: about a second
 EASY_STEPS = 2_000
 EASY_STEPS_EACH = 20
 HINT_REACH = 200  # configurations tried to let one operation happen where it claims to have
-STORY_LINES = 12
+EXPLANATION_LINES = 12
 MAX_SHRINKING_RUNS = 60
 
 
@@ -42,7 +42,7 @@ class Verdict:
     outcome: Literal["linearizable", "violation", "undecided"]
     steps: int
     operations: int
-    story: str = ""  # for people: why not
+    explanation: str = ""  # for people: why not
     offending: tuple[Operation, ...] = ()  # the smallest history found that has no order
 
     @property
@@ -89,7 +89,11 @@ class _Return:
 
 def _place(operation: Operation) -> tuple[float, bool, int]:
     """Where an operation claims to stand: reads after the whole of their entry; without a claim, after all."""
-    return (operation.index or math.inf, isinstance(operation.ask, ReadSeat | ReadUser), operation.position)
+    return (
+        operation.index or math.inf,
+        isinstance(operation.request, ReadSeat | ReadUser),
+        operation.position,
+    )
 
 
 # a state, what has taken effect, and in which order
@@ -262,7 +266,7 @@ def _schedule(operations: Sequence[Operation]) -> list[_Return]:
 def check(
     part: str, model: Model[State], operations: Sequence[Operation], max_steps: int = MAX_STEPS
 ) -> Verdict:
-    """Judge one part: first as a sound system can be judged, then through smaller windows, then by brute force."""
+    """Check one part: first as a sound system can be checked, then through smaller windows, then by brute force."""
     easy = min(max_steps, EASY_STEPS + EASY_STEPS_EACH * len(operations))
     spent = 0
     for limit in (easy, max_steps):
@@ -282,8 +286,8 @@ def check(
                 offending, failed = windows[0]
                 smallest = _smallest(model, offending, failed)
                 return _violation(part, model, operations, smallest, spent + failed.steps)
-    story = f"{part}: undecided after {spent} steps; {search.deepest.depth} returns could be explained"
-    return Verdict(part, "undecided", spent, len(operations), story)
+    explanation = f"{part}: undecided after {spent} steps; {search.deepest.depth} returns could be explained"
+    return Verdict(part, "undecided", spent, len(operations), explanation)
 
 
 def _violation(
@@ -294,8 +298,8 @@ def _violation(
     steps: int,
 ) -> Verdict:
     offending, search = found
-    story = _story(part, model, offending, search)
-    return Verdict(part, "violation", steps, len(operations), story, tuple(offending))
+    public_event = _explanation(part, model, offending, search)
+    return Verdict(part, "violation", steps, len(operations), public_event, tuple(offending))
 
 
 def _prefix(search: Search[State], operations: Sequence[Operation]) -> list[Operation]:
@@ -345,7 +349,7 @@ def _fails(model: Model[State], operations: list[Operation]) -> Search[State] | 
         return None
 
 
-def _story(part: str, model: Model[State], offending: list[Operation], search: Search[State]) -> str:
+def _explanation(part: str, model: Model[State], offending: list[Operation], search: Search[State]) -> str:
     """The longest order found, what the state was then, and what could not be placed."""
     node: _Node[State] | None = search.deepest
     order: list[Operation] = []
@@ -361,11 +365,11 @@ def _story(part: str, model: Model[State], offending: list[Operation], search: S
         and operation.number != failing.number
         and operation.invoked <= failing.returned
     ]
-    omitted = [f"  … {len(order) - STORY_LINES} before"] if len(order) > STORY_LINES else []
+    omitted = [f"  … {len(order) - EXPLANATION_LINES} before"] if len(order) > EXPLANATION_LINES else []
     lines = [
         f"{part}: no order explains {len(offending)} operations. The longest one found:",
         *omitted,
-        *(f"  {operation}" for operation in order[-STORY_LINES:]),
+        *(f"  {operation}" for operation in order[-EXPLANATION_LINES:]),
         f"  then {model.describe(search.deepest.state)}",
         "There is no place for:",
         f"  {failing}",
@@ -373,7 +377,7 @@ def _story(part: str, model: Model[State], offending: list[Operation], search: S
     if open_ones:
         lines += [
             "which also cannot be reached through what was under way:",
-            *(f"  {operation}" for operation in open_ones[:STORY_LINES]),
+            *(f"  {operation}" for operation in open_ones[:EXPLANATION_LINES]),
         ]
     return "\n".join(lines)
 
@@ -399,19 +403,19 @@ class Report:
         return sum(verdict.steps for verdict in self.verdicts)
 
     @property
-    def story(self) -> str:
+    def explanation(self) -> str:
         """What is wrong: violations before what is undecided, the shortest first."""
         wrong = sorted(
             (verdict for verdict in self.verdicts if not verdict.ok),
             key=lambda verdict: (verdict.outcome != "violation", len(verdict.offending)),
         )
-        return "\n\n".join(verdict.story for verdict in wrong)
+        return "\n\n".join(verdict.explanation for verdict in wrong)
 
 
 def check_history(
     operations: Sequence[Operation], uncertainty_seconds: float = 0.0, max_steps: int = MAX_STEPS
 ) -> Report:
-    """Judge a whole history, seat by seat and user by user. Stale reads are for `sessions`."""
+    """Check a whole history, seat by seat and user by user. Stale reads are for `sessions`."""
     started = time.process_time()
     known = settled(widened(operations, uncertainty_seconds) if uncertainty_seconds else operations)
     verdicts = [

@@ -2,7 +2,7 @@
 
 Linearizability is local (Herlihy and Wing 1990, theorem 1): a history is linearizable if and only if its part for each object is. The objects
 here are a **seat** (who holds which of its cells, and who held them once) and a **user** (the list of their bookings), so that the search never sees
-more than one of them at a time. The price: a page of several seats, or a booking in the list that is not on the seat, is judged in each part alone.
+more than one of them at a time. The price: a page of several seats, or a booking in the list that is not on the seat, is checked in each part alone.
 
 `step(state, operation)` is the state after the operation took effect at that point, or None when its answer would be impossible there. An operation
 of unknown outcome has whatever effect it would have. States are values. Refusals for other reasons than the state (opening hours, time, sessions)
@@ -50,7 +50,7 @@ class Model(Protocol[State]):
 
 def pure(operation: Operation) -> bool:
     """Whether an operation, with the answer it had, leaves the state as it is."""
-    return isinstance(operation.ask, ReadSeat | ReadUser) or operation.answer in (TAKEN, NOT_FOUND)
+    return isinstance(operation.request, ReadSeat | ReadUser) or operation.answer in (TAKEN, NOT_FOUND)
 
 
 class SeatState(NamedTuple):
@@ -66,9 +66,9 @@ class SeatModel:
 
     def __init__(self, operations: Sequence[Operation]) -> None:
         starts = [
-            ask.start if isinstance(ask, Book) else ask.first
-            for ask in (operation.ask for operation in operations)
-            if isinstance(ask, Book | ReadSeat)
+            request.start if isinstance(request, Book) else request.first
+            for request in (operation.request for operation in operations)
+            if isinstance(request, Book | ReadSeat)
         ]
         self._first = min(starts, default=0)
 
@@ -78,8 +78,8 @@ class SeatModel:
 
     def step(self, state: SeatState, operation: Operation) -> SeatState | None:
         """See `Model.step`."""
-        ask, answer = operation.ask, operation.answer
-        match ask:
+        request, answer = operation.request, operation.answer
+        match request:
             case ReadSeat(_, first, cells):
                 seen = state.taken >> (first - self._first) & ((1 << cells) - 1)
                 return state if seen == answer else None
@@ -111,10 +111,10 @@ class SeatModel:
 
     def gap(self, state: SeatState, operation: Operation) -> int:
         """Cells that are wrong."""
-        ask = operation.ask
-        if isinstance(ask, ReadSeat) and isinstance(operation.answer, int):
+        request = operation.request
+        if isinstance(request, ReadSeat) and isinstance(operation.answer, int):
             return (
-                (state.taken >> (ask.first - self._first) & ((1 << ask.cells) - 1)) ^ operation.answer
+                (state.taken >> (request.first - self._first) & ((1 << request.cells) - 1)) ^ operation.answer
             ).bit_count()
         return int(self.step(state, operation) is None)
 
@@ -128,21 +128,21 @@ class SeatModel:
 
     def projections(self, operations: Sequence[Operation]) -> Iterator[list[Operation]]:
         """One for each run of cells that bookings join: what happens on other cells does not matter to it."""
-        bookings = [operation.ask for operation in operations if isinstance(operation.ask, Book)]
+        bookings = [operation.request for operation in operations if isinstance(operation.request, Book)]
         for start, end in _joined(
-            [(ask.start, ask.end) for ask in bookings] + list(_loose_cells(operations))
+            [(invocation.start, invocation.end) for invocation in bookings] + list(_loose_cells(operations))
         ):
-            names = {ask.booking for ask in bookings if start <= ask.start < end}
+            names = {invocation.booking for invocation in bookings if start <= invocation.start < end}
             chosen = []
             for operation in operations:
-                ask = operation.ask
-                if isinstance(ask, ReadSeat):
-                    low, high = max(start, ask.first), min(end, ask.first + ask.cells)
+                request = operation.request
+                if isinstance(request, ReadSeat):
+                    low, high = max(start, request.first), min(end, request.first + request.cells)
                     if low < high and isinstance(operation.answer, int):
-                        bits = operation.answer >> (low - ask.first) & ((1 << (high - low)) - 1)
-                        chosen.append(_with(operation, ask._replace(first=low, cells=high - low), bits))
-                elif (isinstance(ask, Book) and start <= ask.start < end) or (
-                    isinstance(ask, Cancel) and ask.booking in names
+                        bits = operation.answer >> (low - request.first) & ((1 << (high - low)) - 1)
+                        chosen.append(_with(operation, request._replace(first=low, cells=high - low), bits))
+                elif (isinstance(request, Book) and start <= request.start < end) or (
+                    isinstance(request, Cancel) and request.booking in names
                 ):
                     chosen.append(operation)
             yield chosen
@@ -151,9 +151,9 @@ class SeatModel:
 def _loose_cells(operations: Iterable[Operation]) -> Iterator[tuple[int, int]]:
     """Cells that some read shows as taken: a part of their own if nobody booked them."""
     shown = {
-        ask.first + place
+        request.first + place
         for operation in operations
-        if isinstance(ask := operation.ask, ReadSeat) and isinstance(operation.answer, int)
+        if isinstance(request := operation.request, ReadSeat) and isinstance(operation.answer, int)
         for place in range(operation.answer.bit_length())
         if operation.answer >> place & 1
     }
@@ -171,15 +171,17 @@ def _joined(ranges: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
     return result
 
 
-def _with(operation: Operation, ask: ReadSeat | ReadUser, answer: int | frozenset[Listed]) -> Operation:
-    return Operation(operation.number, operation.process, operation.invoked, operation.returned, ask, answer)
+def _with(operation: Operation, request: ReadSeat | ReadUser, answer: int | frozenset[Listed]) -> Operation:
+    return Operation(
+        operation.number, operation.process, operation.invoked, operation.returned, request, answer
+    )
 
 
 UserState = tuple[frozenset[tuple[str, str]], ...]  # (booking, status), by bucket
 
 
 class UserModel:
-    """The bookings of one user, current and past. The order of the list is not judged."""
+    """The bookings of one user, current and past. The order of the list is not checked."""
 
     def __init__(self) -> None:
         self._answers: dict[frozenset[Listed], UserState] = {}
@@ -190,15 +192,15 @@ class UserModel:
 
     def step(self, state: UserState, operation: Operation) -> UserState | None:
         """See `Model.step`."""
-        ask, answer = operation.ask, operation.answer
-        if isinstance(ask, ReadUser):
-            return state if state == self._answer(operation) else None
-        assert isinstance(ask, Book | Cancel)
-        place = hash(ask.booking) % _BUCKETS
+        request, answer = operation.request, operation.answer
+        if isinstance(request, ReadUser):
+            return state if state == self._response(operation) else None
+        assert isinstance(request, Book | Cancel)
+        place = hash(request.booking) % _BUCKETS
         bucket = state[place]
-        live, gone = (ask.booking, "confirmed"), (ask.booking, "cancelled")
+        live, gone = (request.booking, "confirmed"), (request.booking, "cancelled")
         there = live in bucket or gone in bucket
-        if isinstance(ask, Book):
+        if isinstance(request, Book):
             if there:
                 return None if answer == "ok" else state
             return (*state[:place], bucket | {live}, *state[place + 1 :])
@@ -208,7 +210,7 @@ class UserModel:
             return state
         return (*state[:place], bucket - {live} | {gone}, *state[place + 1 :])
 
-    def _answer(self, operation: Operation) -> UserState:
+    def _response(self, operation: Operation) -> UserState:
         assert isinstance(operation.answer, frozenset)
         known = self._answers.get(operation.answer)
         if known is None:
@@ -220,10 +222,10 @@ class UserModel:
 
     def gap(self, state: UserState, operation: Operation) -> int:
         """Lines that are wrong."""
-        if isinstance(operation.ask, ReadUser):
+        if isinstance(operation.request, ReadUser):
             return sum(
                 len(mine ^ observed)
-                for mine, observed in zip(state, self._answer(operation), strict=True)
+                for mine, observed in zip(state, self._response(operation), strict=True)
                 if mine != observed
             )
         return int(self.step(state, operation) is None)
@@ -242,16 +244,18 @@ class UserModel:
             for line in operation.answer
         }
         names |= {
-            operation.ask.booking for operation in operations if isinstance(operation.ask, Book | Cancel)
+            operation.request.booking
+            for operation in operations
+            if isinstance(operation.request, Book | Cancel)
         }
         for name in sorted(names):
             chosen = []
             for operation in operations:
-                if isinstance(operation.ask, ReadUser):
+                if isinstance(operation.request, ReadUser):
                     assert isinstance(operation.answer, frozenset)
                     lines = frozenset(line for line in operation.answer if line.booking == name)
-                    chosen.append(_with(operation, operation.ask, lines))
-                elif isinstance(operation.ask, Book | Cancel) and operation.ask.booking == name:
+                    chosen.append(_with(operation, operation.request, lines))
+                elif isinstance(operation.request, Book | Cancel) and operation.request.booking == name:
                     chosen.append(operation)
             yield chosen
 
@@ -260,38 +264,38 @@ class UserModel:
 
 
 def by_seat(operations: Iterable[Operation]) -> dict[str, list[Operation]]:
-    """What concerns each seat and can be judged."""
+    """What concerns each seat and can be checked."""
     parts: dict[str, list[Operation]] = {}
     for operation in operations:
-        ask, answer = operation.ask, operation.answer
-        match ask:
+        request, answer = operation.request, operation.answer
+        match request:
             case Book():
-                judged = answer in (None, "ok", TAKEN)
+                checked = answer in (None, "ok", TAKEN)
             case Cancel():
-                judged = answer is None or answer in _CANCEL_ANSWERS
+                checked = answer is None or answer in _CANCEL_ANSWERS
             case ReadSeat():
-                judged = not unknown(operation) and operation.level == "linearizable"
+                checked = not unknown(operation) and operation.level == "linearizable"
             case ReadUser():
                 continue
-        if judged:
-            parts.setdefault(ask.seat, []).append(operation)
+        if checked:
+            parts.setdefault(request.seat, []).append(operation)
     return parts
 
 
 def by_user(operations: Iterable[Operation]) -> dict[str, list[Operation]]:
-    """What concerns each user and can be judged: whether a seat was free is not for the user's list to say."""
+    """What concerns each user and can be checked: whether a seat was free is not for the user's list to say."""
     parts: dict[str, list[Operation]] = {}
     for operation in operations:
-        ask, answer = operation.ask, operation.answer
-        match ask:
+        request, answer = operation.request, operation.answer
+        match request:
             case Book():
-                judged = answer in (None, "ok")
+                checked = answer in (None, "ok")
             case Cancel():
-                judged = answer is None or answer in _CANCEL_ANSWERS
+                checked = answer is None or answer in _CANCEL_ANSWERS
             case ReadUser():
-                judged = not unknown(operation) and operation.level == "linearizable"
+                checked = not unknown(operation) and operation.level == "linearizable"
             case ReadSeat():
                 continue
-        if judged:
-            parts.setdefault(ask.user, []).append(operation)
+        if checked:
+            parts.setdefault(request.user, []).append(operation)
     return parts

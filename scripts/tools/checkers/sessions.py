@@ -10,7 +10,7 @@ under test, so they are checked against two things that it cannot make up: the o
 4. **Honesty:** a read at entry N, linearizable or stale, shows exactly the changes up to N: a state that existed, whole. Cells and bookings that an
    operation of unknown outcome may have touched are left out.
 
-Unlike the search in `linearizability` this takes no time to speak of, and it is the only judge of stale reads.
+Unlike the search in `linearizability` this takes no time to speak of, and it is the only checker of stale reads.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ def _real_time(completed: Sequence[Operation]) -> list[str]:
 
 
 def _changes(operation: Operation) -> bool:
-    return operation.answer == "ok" and isinstance(operation.ask, Book | Cancel)
+    return operation.answer == "ok" and isinstance(operation.request, Book | Cancel)
 
 
 class _Seen:
@@ -124,16 +124,16 @@ def _honesty(operations: Sequence[Operation]) -> list[str]:
     seats: dict[str, list[Operation]] = {}
     users: dict[str, list[Operation]] = {}
     for operation in operations:
-        ask = operation.ask
-        if isinstance(ask, ReadSeat):
+        request = operation.request
+        if isinstance(request, ReadSeat):
             if operation.index and not unknown(operation):
-                seats.setdefault(ask.seat, []).append(operation)
-        elif isinstance(ask, ReadUser):
+                seats.setdefault(request.seat, []).append(operation)
+        elif isinstance(request, ReadUser):
             if operation.index and not unknown(operation):
-                users.setdefault(ask.user, []).append(operation)
+                users.setdefault(request.user, []).append(operation)
         elif operation.answer in (None, "ok"):
-            seats.setdefault(ask.seat, []).append(operation)
-            users.setdefault(ask.user, []).append(operation)
+            seats.setdefault(request.seat, []).append(operation)
+            users.setdefault(request.user, []).append(operation)
     for _, part in sorted(seats.items()):
         broken += _seat(part)
     for _, part in sorted(users.items()):
@@ -148,7 +148,7 @@ def _in_log_order(part: list[Operation]) -> list[Operation]:
         placed,
         key=lambda operation: (
             operation.index,
-            isinstance(operation.ask, ReadSeat | ReadUser),
+            isinstance(operation.request, ReadSeat | ReadUser),
             operation.position,
         ),
     )
@@ -157,23 +157,30 @@ def _in_log_order(part: list[Operation]) -> list[Operation]:
 def _doubtful(part: list[Operation]) -> set[str]:
     """Bookings whose making or ending has no known place in the log."""
     return {
-        operation.ask.booking
+        operation.request.booking
         for operation in part
-        if not operation.index and isinstance(operation.ask, Book | Cancel)
+        if not operation.index and isinstance(operation.request, Book | Cancel)
     }
 
 
 def _seat(part: list[Operation]) -> list[str]:
-    books = {operation.ask.booking: operation.ask for operation in part if isinstance(operation.ask, Book)}
+    books = {
+        operation.request.booking: operation.request
+        for operation in part
+        if isinstance(operation.request, Book)
+    }
     base = min(
         (
-            ask.start if isinstance(ask, Book) else ask.first
-            for ask in (operation.ask for operation in part)
-            if isinstance(ask, Book | ReadSeat)
+            invocation.start if isinstance(invocation, Book) else invocation.first
+            for invocation in (operation.request for operation in part)
+            if isinstance(invocation, Book | ReadSeat)
         ),
         default=0,
     )
-    masks = {name: ((1 << (ask.end - ask.start)) - 1) << (ask.start - base) for name, ask in books.items()}
+    masks = {
+        name: ((1 << (invocation.end - invocation.start)) - 1) << (invocation.start - base)
+        for name, invocation in books.items()
+    }
     ignored = 0
     for name in _doubtful(part):
         ignored |= masks.get(name, 0)
@@ -181,23 +188,25 @@ def _seat(part: list[Operation]) -> list[str]:
     taken = 0
     live: set[str] = set()
     for operation in _in_log_order(part):
-        ask = operation.ask
-        if isinstance(ask, Book):
-            taken |= masks[ask.booking]
-            live.add(ask.booking)
-        elif isinstance(ask, Cancel):
-            if ask.booking in live:
+        request = operation.request
+        if isinstance(request, Book):
+            taken |= masks[request.booking]
+            live.add(request.booking)
+        elif isinstance(request, Cancel):
+            if request.booking in live:
                 # Cancelling twice is answered alike, and the cells may be somebody else's by then.
-                live.remove(ask.booking)
-                taken &= ~masks[ask.booking]
-        elif isinstance(ask, ReadSeat) and isinstance(operation.answer, int):
-            window = (1 << ask.cells) - 1
+                live.remove(request.booking)
+                taken &= ~masks[request.booking]
+        elif isinstance(request, ReadSeat) and isinstance(operation.answer, int):
+            window = (1 << request.cells) - 1
             wrong = (
-                ((taken >> (ask.first - base)) ^ operation.answer) & ~(ignored >> (ask.first - base)) & window
+                ((taken >> (request.first - base)) ^ operation.answer)
+                & ~(ignored >> (request.first - base))
+                & window
             )
             if wrong:
                 broken.append(
-                    f"{operation} differs in {cells_text(ask.first, wrong)} from the changes up to its entry"
+                    f"{operation} differs in {cells_text(request.first, wrong)} from the changes up to its entry"
                 )
     return broken
 
@@ -207,11 +216,11 @@ def _user(part: list[Operation]) -> list[str]:
     broken = []
     lines: dict[str, str] = {}
     for operation in _in_log_order(part):
-        ask = operation.ask
-        if isinstance(ask, Book):
-            lines[ask.booking] = "confirmed"
-        elif isinstance(ask, Cancel):
-            lines[ask.booking] = "cancelled"
+        request = operation.request
+        if isinstance(request, Book):
+            lines[request.booking] = "confirmed"
+        elif isinstance(request, Cancel):
+            lines[request.booking] = "cancelled"
         elif isinstance(operation.answer, frozenset):
             shown = {line.booking: line.status for line in operation.answer}
             wrong = sorted(name for name, _ in shown.items() ^ lines.items() if name not in ignored)

@@ -30,7 +30,7 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
-from scripts.tools.cluster.raw import PASSWORD, Raw, Said, slot
+from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse, slot
 from scripts.tools.seeds import seed_of_run
 
 PEOPLE = 6
@@ -71,9 +71,11 @@ class Arena:
     async def log_in(self, person: Raw, login: str, password: str = PASSWORD) -> None:
         """A new token for somebody."""
         credentials = {"login": login, "password": password}
-        said = await person.settle(self.nodes, "/api/v1/auth/login", credentials, new_key(), rng=self.rng)
-        assert said.status == 200, said
-        person.token = said.body["access_token"]
+        response = await person.post_with_retries(
+            self.nodes, "/api/v1/auth/login", credentials, new_key(), rng=self.rng
+        )
+        assert response.status == 200, response
+        person.token = response.body["access_token"]
 
     async def newcomer(self, login: str) -> Raw:
         """Somebody new, logged in."""
@@ -92,41 +94,41 @@ class Arena:
 
     async def send(
         self, person: Raw, path: str, body: Any = None, *, via: NodeProcess | None = None, key: str = "", method: str = "POST"
-    ) -> Said:  # fmt: skip
+    ) -> RawResponse:  # fmt: skip
         """A write through one node (any), repeated there with its key until the answer is final. Bookings are written down."""
         nodes = [via or self.rng.choice(self.nodes)]
-        said = await settled(person, nodes, method, path, body, key or new_key(), self.rng)
-        self.note(person, said)
-        return said
+        response = await send_with_retries(person, nodes, method, path, body, key or new_key(), self.rng)
+        self.note(person, response)
+        return response
 
-    async def book(self, person: Raw, want: Mapping[str, Any], **options: Any) -> Said:
+    async def book(self, person: Raw, want: Mapping[str, Any], **options: Any) -> RawResponse:
         """`POST /api/v1/bookings`."""
         return await self.send(person, "/api/v1/bookings", want, **options)
 
     async def booked(self, person: Raw, want: Mapping[str, Any]) -> str:
         """The id of a booking that nobody competes for."""
-        said = await self.book(person, want)
-        assert said.status == 201, said
-        return str(said.body["id"])
+        response = await self.book(person, want)
+        assert response.status == 201, response
+        return str(response.body["id"])
 
-    def note(self, person: Raw, said: Said) -> None:
+    def note(self, person: Raw, response: RawResponse) -> None:
         """Write down the bookings of an answer that is one."""
-        if said.status not in (200, 201) or not isinstance(said.body, dict):
+        if response.status not in (200, 201) or not isinstance(response.body, dict):
             return
-        for booking in (said.body, *said.body.get("items", ())):
+        for booking in (response.body, *response.body.get("items", ())):
             booking = booking.get("booking") or booking
             if "seat_label" in booking:  # only bookings have it
                 self.acknowledged[booking["user_id"]][booking["id"]] = booking["status"]
 
     async def at_once(
         self, *calls: Callable[[], Any], spread_seconds: float = LATEST_START_SECONDS
-    ) -> list[Said]:
+    ) -> list[RawResponse]:
         """The answers to requests that are under way together, in the order of `calls`."""
 
-        async def later(call: Callable[[], Any], seconds: float) -> Said:
+        async def later(call: Callable[[], Any], seconds: float) -> RawResponse:
             await asyncio.sleep(seconds)
-            said: Said = await call()
-            return said
+            response: RawResponse = await call()
+            return response
 
         starts = [self.rng.uniform(0, spread_seconds) for _ in calls]
         return await asyncio.gather(
@@ -180,19 +182,19 @@ class Arena:
                 assert one[:2] != other[:2] or one[3] <= other[2], f"{node.id}: held twice: {one}, {other}"
 
 
-async def settled(
+async def send_with_retries(
     person: Raw, nodes: Sequence[NodeProcess], method: str, path: str, body: Any, key: str, rng: random.Random
-) -> Said:
-    """`Raw.settle`, for any method."""
+) -> RawResponse:
+    """`Raw.post_with_retries`, for any method."""
     if method == "POST":
-        return await person.settle(nodes, path, body, key, rng=rng)
+        return await person.post_with_retries(nodes, path, body, key, rng=rng)
     loop = asyncio.get_running_loop()
     give_up_at = loop.time() + READ_SECONDS
     while True:
-        said = await person.ask(nodes[0], method, path, body, key=key)
-        if said.final:
-            return said
-        assert loop.time() < give_up_at, f"{method} {path} was not settled: {said}"
+        response = await person.request(nodes[0], method, path, body, key=key)
+        if response.final:
+            return response
+        assert loop.time() < give_up_at, f"{method} {path} was not settled: {response}"
         await asyncio.sleep(0.02)
 
 
@@ -202,14 +204,16 @@ async def read(person: Raw, node: NodeProcess, path: str) -> Any:
     give_up_at = loop.time() + READ_SECONDS
     while True:
         try:
-            said = await person.get(node, path)
+            response = await person.get(node, path)
         except (aiohttp.ClientError, TimeoutError, OSError):
             if loop.time() > give_up_at:
                 raise
         else:
-            if said.status == 200:
-                return said.body
-            assert said.status in (429, 503) and loop.time() < give_up_at, f"{node.id}: {path}: {said}"
+            if response.status == 200:
+                return response.body
+            assert response.status in (429, 503) and loop.time() < give_up_at, (
+                f"{node.id}: {path}: {response}"
+            )
         await asyncio.sleep(0.02)
 
 
@@ -223,17 +227,19 @@ def place(day: str, hour: int = 10, seat: str = "A1", space: str = "hq") -> dict
     return slot(day, hour, seat, space)
 
 
-def order(said: Said) -> tuple[int, int]:
+def order(response: RawResponse) -> tuple[int, int]:
     """Where in the log an answer to a change of one booking or space was decided."""
-    index, position = said.body["revision"].split(".")
+    index, position = response.body["revision"].split(".")
     return int(index), int(position)
 
 
-def only(answers: Sequence[Said], status: int) -> Said:
+def only(answers: Sequence[RawResponse], status: int) -> RawResponse:
     """The one answer with this status; every other one must be 409 and nothing else."""
-    right = [said for said in answers if said.status == status]
-    assert len(right) == 1, [(said.status, said.code) for said in answers]
-    assert {said.status for said in answers} <= {status, 409}, [(said.status, said.code) for said in answers]
+    right = [response for response in answers if response.status == status]
+    assert len(right) == 1, [(response.status, response.code) for response in answers]
+    assert {response.status for response in answers} <= {status, 409}, [
+        (response.status, response.code) for response in answers
+    ]
     return right[0]
 
 

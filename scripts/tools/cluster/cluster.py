@@ -382,12 +382,14 @@ class ProcessCluster:
 
         async def agreed() -> bool:
             seen = await self.statuses()
-            for node_id, said in seen.items():
+            for node_id, response in seen.items():
                 followers = [
-                    other for other in seen.values() if other.leader_id == node_id and other.term == said.term
+                    other
+                    for other in seen.values()
+                    if other.leader_id == node_id and other.term == response.term
                 ]
                 new = not_ is None or node_id != not_.id
-                if said.role == "leader" and new and len(followers) * 2 > len(self.nodes):
+                if response.role == "leader" and new and len(followers) * 2 > len(self.nodes):
                     found.append(self.nodes[node_id])
                     return True
             return False
@@ -399,7 +401,9 @@ class ProcessCluster:
         """A new cluster serves a moment before its version has risen."""
 
         async def risen() -> bool:
-            return [said.version for said in (await self.statuses()).values()] == [version] * len(self.urls)
+            return [response.version for response in (await self.statuses()).values()] == [version] * len(
+                self.urls
+            )
 
         await self.wait_until(risen, EQUAL_SECONDS, f"the version is not {version}")
 
@@ -411,8 +415,8 @@ class ProcessCluster:
             running = [node for node in self if node.running]
             seen = await self.statuses(running)
             by_index: dict[int, set[str]] = {}
-            for said in seen.values():
-                by_index.setdefault(said.applied_index, set()).add(said.digest)
+            for response in seen.values():
+                by_index.setdefault(response.applied_index, set()).add(response.digest)
             assert all(len(digests) == 1 for digests in by_index.values()), f"digests differ: {seen}"
             if len(seen) < len(running) or len(by_index) != 1:
                 return False

@@ -1,9 +1,9 @@
 """Sends valid and invalid requests generated from `/openapi.json`, and validates the responses against it.
 
 schemathesis reads the document from a node of a real cluster and makes requests from it: the examples, the edges of every schema and just beyond
-them, random bodies, and chains along the document's links. What is judged: no 5xx but the two documented 503s, no status and no
+them, random bodies, and chains along the document's links. What is checked: no 5xx but the two documented 503s, no status and no
 header that the document does not have, bodies by their schemas and types, media types, what is sent in spite of the document refused, what is
-sent by it not refused as misshapen, and no answer for who is not logged in. `_judged` adds what a schema cannot say.
+sent by it not refused as misshapen, and no answer for who is not logged in. `_checked` adds what a schema cannot say.
 
 **Guide.** Random ids would meet nothing but 404, so `Guide` puts real ones into requests before they leave: of a space, seats, bookings, users.
 It also keeps requests from what would end the exploration instead of being explored (its `_keep_from_harm` lists each case with its reason);
@@ -223,62 +223,62 @@ class Guide:
 
     def before_call(self, context: Any, case: Any, kwargs: dict[str, Any]) -> None:
         """The hook."""
-        dice = random.Random(
+        rng = random.Random(
             zlib.crc32(repr((case.path, case.path_parameters, case.query, case.body)).encode())
         )
         positive = case.meta is None or case.meta.generation.mode.is_positive
         for name in case.path_parameters or {}:
             # by a call before, which a link has followed
             made = _MADE.fullmatch(str(case.path_parameters[name]))
-            if name in self._ids and made is None and dice.random() < 0.8:
-                case.path_parameters[name] = dice.choice(self._ids[name])
+            if name in self._ids and made is None and rng.random() < 0.8:
+                case.path_parameters[name] = rng.choice(self._ids[name])
         if positive:
-            if isinstance(case.body, dict) and dice.random() < 0.85:
-                case.body = self._with_known_values(case.body, dice)
+            if isinstance(case.body, dict) and rng.random() < 0.85:
+                case.body = self._with_known_values(case.body, rng)
             for name in case.query or {}:
                 given = self._ground.value(name)
-                if given is not None and dice.random() < 0.85:
+                if given is not None and rng.random() < 0.85:
                     case.query[name] = given
             if "cursor" in (case.query or {}):
                 del case.query["cursor"]  # a random one is refused, and pages are followed elsewhere
-        self._set_headers(case, dice, positive)
+        self._set_headers(case, rng, positive)
         self._keep_from_harm(case)
         if self._role == "leaver":
-            self._be_a_leaver(case, dice, positive)
+            self._be_a_leaver(case, rng, positive)
 
-    def _with_known_values(self, body: dict[str, Any], dice: random.Random) -> dict[str, Any]:
+    def _with_known_values(self, body: dict[str, Any], rng: random.Random) -> dict[str, Any]:
         rendered = dict(body)
         for name, value in body.items():
             if isinstance(value, dict):
-                rendered[name] = self._with_known_values(value, dice)
+                rendered[name] = self._with_known_values(value, rng)
             elif isinstance(value, list):
                 rendered[name] = [
-                    self._with_known_values(each, dice) if isinstance(each, dict) else each for each in value
+                    self._with_known_values(each, rng) if isinstance(each, dict) else each for each in value
                 ]
             elif value is not None and (given := self._ground.value(name)) is not None:
                 rendered[name] = given
             elif name in ("booking_id", "from_booking_id") and value is not None:
-                rendered[name] = dice.choice(self._ids["booking_id"])
+                rendered[name] = rng.choice(self._ids["booking_id"])
         if rendered.get("starts_at") is not None:  # it stands instead of the two
             rendered = {name: value for name, value in rendered.items() if name not in ("date", "time")}
         return rendered
 
-    def _set_headers(self, case: Any, dice: random.Random, positive: bool) -> None:
+    def _set_headers(self, case: Any, rng: random.Random, positive: bool) -> None:
         headers = case.headers or {}
         index = str(headers.get("Deskraft-Min-Index", ""))
-        if index.isascii() and index.isdigit() and len(index) <= 18 and dice.random() < 0.98:
+        if index.isascii() and index.isdigit() and len(index) <= 18 and rng.random() < 0.98:
             headers["Deskraft-Min-Index"] = (
                 "1"  # a random one is not reached, and costs the time of a request
             )
         key = headers.get("Idempotency-Key")
-        sound = isinstance(key, str) and 0 < len(key) < 200 and key.isascii() and key.isprintable()
-        if sound and dice.random() < 0.8:  # else it is perhaps one that was used
-            headers["Idempotency-Key"] = f"{str(key).strip() or 'k'}-{dice.getrandbits(32)}"
-        if positive and case.path.startswith(PAGES) and dice.random() < 0.8:
+        valid = isinstance(key, str) and 0 < len(key) < 200 and key.isascii() and key.isprintable()
+        if valid and rng.random() < 0.8:  # else it is perhaps one that was used
+            headers["Idempotency-Key"] = f"{str(key).strip() or 'k'}-{rng.getrandbits(32)}"
+        if positive and case.path.startswith(PAGES) and rng.random() < 0.8:
             # As a page of this node; else as a stranger.
             headers.update({"Origin": self._ground.url, "Deskraft-Page": "1"})
             headers.update({"Cookie": self._ground.cookie} if self._role != "nobody" else {})
-        if "If-Match" in headers and dice.random() < 0.5:
+        if "If-Match" in headers and rng.random() < 0.5:
             headers["If-Match"] = "*"
 
     def _keep_from_harm(self, case: Any) -> None:
@@ -314,14 +314,14 @@ class Guide:
             if known and body != ADMIN:  # wrong passwords would delay the log-ins of the role itself (429)
                 body.update(USER)
 
-    def _be_a_leaver(self, case: Any, dice: random.Random, positive: bool) -> None:
+    def _be_a_leaver(self, case: Any, rng: random.Random, positive: bool) -> None:
         who, tokens = self._ground.leaver()
         case.headers = {**(case.headers or {}), "Authorization": f"Bearer {tokens['access_token']}"}
-        if positive and isinstance(case.body, dict) and dice.random() < 0.8:
+        if positive and isinstance(case.body, dict) and rng.random() < 0.8:
             right = {"old_password": who["password"], "password": who["password"]}
             right |= {"refresh_token": tokens["refresh_token"], "new_password": "another pass phrase"}
             case.body = {name: right.get(name, value) for name, value in case.body.items()}
-        if "session_id" in (case.path_parameters or {}) and dice.random() < 0.8:
+        if "session_id" in (case.path_parameters or {}) and rng.random() < 0.8:
             case.path_parameters["session_id"] = tokens["refresh_token"].partition(".")[0]
 
 
@@ -399,7 +399,7 @@ def _take(report: Report, recorder: Any, role: Role) -> None:
             report.findings[name, "no answer", role] = repr(interaction.request)[:500]
             continue
         report.statuses[name][response.status_code] += 1
-        for fault in _judged(response):
+        for fault in _checked(response):
             report.findings.setdefault(
                 (name, fault, role), f"{interaction.request.uri}\n{response.text[:800]}"
             )
@@ -412,7 +412,7 @@ def _take(report: Report, recorder: Any, role: Role) -> None:
             report.findings.setdefault((name, f"{check.name}: {head} ({response.status_code})", role), text)
 
 
-def _judged(response: Any) -> Iterator[str]:
+def _checked(response: Any) -> Iterator[str]:
     """What no schema says."""
     headers = {name.lower(): values[0] for name, values in response.headers.items()}
     if not headers.get("deskraft-index", "").isdigit():

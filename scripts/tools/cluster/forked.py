@@ -65,7 +65,7 @@ class Template:
             differ -= {clocks.VARIABLE, "PYTHONPATH"}  # which leads to what `serve` does in a fork
         return all(name.startswith(READ_LATER) for name in differ)
 
-    def ask(self, question: Any, *files: int) -> Any:
+    def request(self, question: Any, *files: int) -> Any:
         """Its answer."""
         with self._one_question:
             socket.send_fds(self._socket, [json.dumps(question).encode()], files)
@@ -87,7 +87,7 @@ class Forked:
     def poll(self) -> int | None:
         """The exit status, negative for a signal; None while it runs."""
         if self._status is None:
-            self._status = self._template.ask(self.pid)
+            self._status = self._template.request(self.pid)
         return self._status
 
     def wait(self, timeout: float | None = None) -> int:
@@ -116,7 +116,7 @@ class Templates:
         if not template.fits(environment):
             return start_command(command, output, environment)
         question = [list(command[len(COMMAND) :]), dict(environment)]
-        return Forked(template, template.ask(question, output.fileno()))
+        return Forked(template, template.request(question, output.fileno()))
 
 
 def serve(asked: socket.socket) -> list[str]:
@@ -152,6 +152,6 @@ def serve(asked: socket.socket) -> list[str]:
 if __name__ == "__main__":
     for module in MODULES:
         importlib.import_module(module)
-    importlib.import_module("deskraft.api.app").calls_of(CLUSTER, bundled=True)  # is remembered
+    importlib.import_module("deskraft.api.app").routes_of(CLUSTER, bundled=True)  # is remembered
     sys.argv[1:] = serve(socket.socket(fileno=int(sys.argv[1])))
     importlib.import_module("deskraft.console").main(prog_name="deskraft")

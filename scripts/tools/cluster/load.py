@@ -17,7 +17,7 @@ from typing import Any
 import aiohttp
 
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
-from scripts.tools.cluster.raw import Raw, Said, slot
+from scripts.tools.cluster.raw import Raw, RawResponse, slot
 
 CONTENDED_SEATS = ("A1", "A2")
 FIRST_UNIQUE_SEAT = 3
@@ -34,7 +34,7 @@ class Writer:
     number: int
     raw: Raw
     bookings: dict[str, str] = field(default_factory=dict)  # id -> the status that was answered last
-    answers: list[tuple[str, str, Any, Said]] = field(default_factory=list)  # path, key, body, answer
+    answers: list[tuple[str, str, Any, RawResponse]] = field(default_factory=list)  # path, key, body, answer
     unique: int = 0
 
 
@@ -78,13 +78,13 @@ class Load:
             path, body = "/api/v1/bookings", self._wish(writer, rng)
             if confirmed and rng.random() < 0.3:
                 path, body = f"/api/v1/bookings/{rng.choice(confirmed)}/cancel", {}
-            said = await writer.raw.settle(nodes, path, body, key, rng=rng)
-            self.ends[str(said.status)] += 1
-            writer.answers.append((path, key, body, said))
-            assert said.status in {200, 201, 409}, (path, body, said)
-            if said.status != 409:
-                assert said.status == (200 if path.endswith("/cancel") else 201), said
-                writer.bookings[said.body["id"]] = said.body["status"]
+            response = await writer.raw.post_with_retries(nodes, path, body, key, rng=rng)
+            self.ends[str(response.status)] += 1
+            writer.answers.append((path, key, body, response))
+            assert response.status in {200, 201, 409}, (path, body, response)
+            if response.status != 409:
+                assert response.status == (200 if path.endswith("/cancel") else 201), response
+                writer.bookings[response.body["id"]] = response.body["status"]
 
     def _wish(self, writer: Writer, rng: random.Random) -> dict[str, Any]:
         if rng.random() < 0.4:
@@ -100,9 +100,9 @@ class Load:
         while not self._stop.is_set():
             if node.running:
                 try:
-                    said = await raw.get(node, "/history?limit=5")
-                    assert said.status in {200, 503}, said
-                    self.ends[f"read {node.id}"] += said.status == 200
+                    response = await raw.get(node, "/history?limit=5")
+                    assert response.status in {200, 503}, response
+                    self.ends[f"read {node.id}"] += response.status == 200
                 except (aiohttp.ClientError, TimeoutError, OSError):
                     self.ends["read cut off"] += 1
             await asyncio.sleep(0.02)
@@ -134,9 +134,13 @@ class Load:
             assert not [place for place, count in held.items() if count > 1], f"{node.id}: a seat is doubled"
         rng = random.Random(self._seed)
         answered = [(writer, *answer) for writer in self.writers for answer in writer.answers]
-        for writer, path, key, body, said in rng.sample(answered, min(REPLAYED_KEYS, len(answered))):
+        for writer, path, key, body, response in rng.sample(answered, min(REPLAYED_KEYS, len(answered))):
             again = await writer.raw.post(rng.choice(nodes), path, body, key=key)
-            assert (again.status, again.body, again.index) == (said.status, said.body, said.index), key
+            assert (again.status, again.body, again.index) == (
+                response.status,
+                response.body,
+                response.index,
+            ), key
         for writer in self.writers:
             for booking_id in rng.sample(sorted(writer.bookings), min(5, len(writer.bookings))):
                 for node in nodes:

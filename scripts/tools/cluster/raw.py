@@ -1,6 +1,6 @@
 """A plain HTTP client without the library. It retries only on request.
 
-`Raw.ask` is one request to one node and its answer as it came. `Raw.settle` repeats a write with its key on one node after
+`Raw.request` is one request to one node and its answer as it came. `Raw.post_with_retries` repeats a write with its key on one node after
 the other until the answer is final, as docs/integrating/api.md prescribes, and fails when that takes too long.
 """
 
@@ -20,7 +20,7 @@ import aiohttp
 from scripts.tools.cluster.cluster import NodeProcess
 
 PASSWORD = "a long pass phrase"
-ASK_SECONDS = 4.0  # a paused node says nothing; a sane one answers within 2.5
+REQUEST_SECONDS = 4.0  # a paused node says nothing; a sane one answers within 2.5
 SETTLE_SECONDS = 30.0
 RETRY_SECONDS = (0.01, 0.06)
 Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
@@ -28,7 +28,7 @@ PROBLEM = "urn:deskraft:problem:"
 
 
 @dataclass(frozen=True)
-class Said:
+class RawResponse:
     """One answer."""
 
     status: int
@@ -63,7 +63,7 @@ class Raw:
         self.token = token
         self.user_id = user_id
 
-    async def ask(
+    async def request(
         self,
         node: NodeProcess,
         method: str,
@@ -74,8 +74,8 @@ class Raw:
         key: str | None = None,
         min_index: int | None = None,
         headers: Mapping[str, str] | None = None,
-        timeout_seconds: float = ASK_SECONDS,
-    ) -> Said:
+        timeout_seconds: float = REQUEST_SECONDS,
+    ) -> RawResponse:
         """One request. Raises aiohttp.ClientError, OSError or TimeoutError when there is no whole answer."""
         sent = {"Content-Type": "application/json"} if body is not None or data is not None else {}
         if self.token:
@@ -97,17 +97,17 @@ class Raw:
             raw = await response.read()
             seconds = time.monotonic() - began
             decoded = json.loads(raw) if raw and "json" in response.headers.get("Content-Type", "") else raw
-            return Said(response.status, response.headers.copy(), decoded, seconds)
+            return RawResponse(response.status, response.headers.copy(), decoded, seconds)
 
-    async def get(self, node: NodeProcess, path: str, **options: Any) -> Said:
+    async def get(self, node: NodeProcess, path: str, **options: Any) -> RawResponse:
         """GET."""
-        return await self.ask(node, "GET", path, **options)
+        return await self.request(node, "GET", path, **options)
 
-    async def post(self, node: NodeProcess, path: str, body: Any = None, **options: Any) -> Said:
+    async def post(self, node: NodeProcess, path: str, body: Any = None, **options: Any) -> RawResponse:
         """POST."""
-        return await self.ask(node, "POST", path, body, **options)
+        return await self.request(node, "POST", path, body, **options)
 
-    async def settle(
+    async def post_with_retries(
         self,
         nodes: Sequence[NodeProcess],
         path: str,
@@ -116,7 +116,7 @@ class Raw:
         *,
         rng: random.Random,
         timeout_seconds: float = SETTLE_SECONDS,
-    ) -> Said:
+    ) -> RawResponse:
         """Repeat a POST with its key, each time on the next node, until the answer is final."""
         give_up_at = time.monotonic() + timeout_seconds
         turn = rng.randrange(len(nodes))
@@ -125,23 +125,25 @@ class Raw:
             node = nodes[turn % len(nodes)]
             turn += 1
             try:
-                said = await self.post(node, path, body, key=key)
+                response = await self.post(node, path, body, key=key)
             except (aiohttp.ClientError, TimeoutError, OSError) as error:
                 tries.append(f"{node.id}: {type(error).__name__}")
             else:
-                assert said.status in {503, 429} or said.status < 500, (node.id, said)
-                if said.final:
-                    return said
-                tries.append(f"{node.id}: {said.code}")
+                assert response.status in {503, 429} or response.status < 500, (node.id, response)
+                if response.final:
+                    return response
+                tries.append(f"{node.id}: {response.code}")
             await asyncio.sleep(rng.uniform(*RETRY_SECONDS))
         raise TimeoutError(f"{path} with key {key} was not settled in {timeout_seconds} s: {tries[-20:]}")
 
     async def sign_in(self, nodes: Sequence[NodeProcess], login: str, *, rng: random.Random) -> Raw:
         """Register and log in; the same person, now with a token."""
         credentials = {"login": login, "password": PASSWORD}
-        registered = await self.settle(nodes, "/api/v1/auth/register", credentials, _key(), rng=rng)
+        registered = await self.post_with_retries(
+            nodes, "/api/v1/auth/register", credentials, _key(), rng=rng
+        )
         assert registered.status == 201, registered
-        tokens = await self.settle(nodes, "/api/v1/auth/login", credentials, _key(), rng=rng)
+        tokens = await self.post_with_retries(nodes, "/api/v1/auth/login", credentials, _key(), rng=rng)
         assert tokens.status == 200, tokens
         return Raw(
             self._session, tokens.body["access_token"], registered.body["id"], tokens.body["device_token"]
@@ -194,7 +196,9 @@ def request_bytes(
     return "\r\n".join(lines).encode() + b"\r\n\r\n" + payload
 
 
-async def read_answer(reader: asyncio.StreamReader, timeout_seconds: float = ASK_SECONDS) -> Said | None:
+async def read_response(
+    reader: asyncio.StreamReader, timeout_seconds: float = REQUEST_SECONDS
+) -> RawResponse | None:
     """The answer on a bare connection that closes after it; None when it was lost."""
     began = time.monotonic()
     try:
@@ -208,4 +212,4 @@ async def read_answer(reader: asyncio.StreamReader, timeout_seconds: float = ASK
     headers = dict(line.split(": ", 1) for line in rest)
     if len(body) != int(headers.get("Content-Length", "0")):
         return None
-    return Said(int(first.split()[1]), headers, json.loads(body or b"null"), time.monotonic() - began)
+    return RawResponse(int(first.split()[1]), headers, json.loads(body or b"null"), time.monotonic() - began)

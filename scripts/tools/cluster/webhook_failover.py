@@ -1,6 +1,6 @@
 """Kills leaders under load and checks webhook delivery; run by `tests/integration/test_outbox.py`.
 
-At the end the feed is the judge: what was received, after repeats are dropped by id, is what was committed, none of it early or made up,
+At the end the feed is the checker: what was received, after repeats are dropped by id, is what was committed, none of it early or made up,
 and of each booking in the order of the log.
 """
 

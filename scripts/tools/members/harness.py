@@ -27,8 +27,8 @@ from scripts.tools.members.stepped_cluster import STEP_SECONDS, Packet, SteppedC
 from scripts.tools.members.virtual import SteppedMember, initial_configuration
 from scripts.tools.model import builders
 
-BIRTH = builders.birth()
-AFTER_BIRTH = 1 << 50
+BOOTSTRAP_COMMAND = builders.bootstrap_command()
+AFTER_BOOTSTRAP = 1 << 50
 
 
 def envelope(
@@ -41,7 +41,7 @@ def envelope(
 ) -> bytes:
     name = key or f"key {request_id}"
     return encode_envelope(
-        Envelope(request_id, scope, name, fingerprint, 86_400_000, AFTER_BIRTH, "", command)
+        Envelope(request_id, scope, name, fingerprint, 86_400_000, AFTER_BOOTSTRAP, "", command)
     )
 
 
@@ -297,10 +297,10 @@ class Table(SteppedCluster[HarnessNode]):
         assert self.run(5.0, lambda: request_id in node.answers or request_id in node.failures)
         return node.answers[request_id]
 
-    def born(self, node_id: str | None = None) -> Core:
+    def bootstrapped(self, node_id: str | None = None) -> Core:
         """A settled cluster that has been born; its leader."""
         leader = self.elect(node_id)
-        assert self.execute(leader.node_id, 1, BIRTH).ok
+        assert self.execute(leader.node_id, 1, BOOTSTRAP_COMMAND).ok
         assert self.run(2.0, self.agreed)
         return leader
 

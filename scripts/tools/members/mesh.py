@@ -63,7 +63,7 @@ class End:
             listen=addresses[node_id],
             secret=Keyring(lines),
             introduce=self._introduce,
-            judge=lambda who: self.refuses.get(who.incarnation, self.refuses.get(who.member_id, WELCOME)),
+            check=lambda who: self.refuses.get(who.incarnation, self.refuses.get(who.member_id, WELCOME)),
             on_frame=lambda peer_id, payload: self.received.append((peer_id, payload)),
             on_up=self._on_up,
             on_down=self._on_down,
@@ -146,13 +146,13 @@ class Proxy:
             writer.transport.abort()
             return
         self._writers.add(onward[1])
-        said, heard = bytearray(), bytearray()
-        self.recorded.append(said)
+        result, heard = bytearray(), bytearray()
+        self.recorded.append(result)
         self.answered.append(heard)
         back = asyncio.get_running_loop().create_task(self._pass(onward[0], writer, heard, False))
         self._tasks.add(back)
         with suppress(asyncio.CancelledError):  # `close` ends it, and nobody waits for more
-            await self._pass(reader, onward[1], said, True)
+            await self._pass(reader, onward[1], result, True)
 
     async def _pass(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, record: bytearray, spoil: bool
@@ -231,13 +231,13 @@ class Net:
         await asyncio.sleep(0.01)  # aborted connections end in the loop's next turns
 
 
-async def said_before_closing(reader: asyncio.StreamReader, seconds: float = BOUND_SECONDS) -> bytes:
+async def read_until_closed(reader: asyncio.StreamReader, seconds: float = BOUND_SECONDS) -> bytes:
     """Everything the other side says until it closes; it must close."""
-    said = b""
+    result = b""
     with suppress(ConnectionError):
         async with asyncio.timeout(seconds):
-            said = await reader.read()
-    return said
+            result = await reader.read()
+    return result
 
 
 def hello_bytes(
@@ -258,7 +258,7 @@ def hello_bytes(
     return len(raw).to_bytes(2, "little") + raw + mac
 
 
-def answer_bytes(secret: Keyring, hello: bytes, verdict: Verdict) -> bytes:
+def response_bytes(secret: Keyring, hello: bytes, verdict: Verdict) -> bytes:
     """An answer as a listener makes it."""
     raw = msgspec.msgpack.encode(HelloReply(secrets.token_bytes(32), verdict))
     return (

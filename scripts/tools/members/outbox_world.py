@@ -6,7 +6,7 @@ import random
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
 from deskraft.node.delivery.sink_scheduler import Flight
 from deskraft.node.delivery.transports import DELIVERY_SECONDS, Delivered, Delivery, Result, Retry
@@ -116,7 +116,7 @@ def misordered(state: State, heard: list[tuple[str, EventPosition]]) -> list[str
     latest: dict[tuple[str, str], EventPosition] = {}
     found = []
     for sink_id, place in dict.fromkeys(heard):
-        subject = (sink_id, story_of(events[place]).subject)
+        subject = (sink_id, to_public_event(events[place]).subject)
         if place < latest.get(subject, (0, 0)):
             found.append(f"{sink_id}: {place} after {latest[subject]}")
         latest[subject] = max(place, latest.get(subject, (0, 0)))

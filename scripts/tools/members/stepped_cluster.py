@@ -80,7 +80,7 @@ class SteppedCluster(Generic[MemberT]):
         if dialler is None or listener is None:
             return False
         introduction = dialler.introduction()
-        verdict = listener.judge(introduction)
+        verdict = listener.check_admission(introduction)
         dialler.greeted(b, verdict)
         if verdict.code:
             return False
@@ -107,7 +107,7 @@ class SteppedCluster(Generic[MemberT]):
             if self._checked_at.get(node_id) != (core, core.configuration_version):
                 self._checked_at[node_id] = (core, core.configuration_version)
                 for a, b in sorted(self.links):
-                    if b == node_id and core.judge(core.introductions[a]).code:
+                    if b == node_id and core.check_admission(core.introductions[a]).code:
                         self.note(f"{b} closes the connection of {a}")
                         self.disconnect(a, b)
             for other in core.addresses():

@@ -16,7 +16,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
-from deskraft.node.raft.membership import ConfigurationAt, birth
+from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
 from deskraft.node.raft.program import Program
 from deskraft.node.raft.proposals import Failure
 from deskraft.node.storage import data_directory
@@ -37,7 +37,9 @@ class ViolationError(AssertionError):
 
 def initial_configuration(node_ids: Iterable[str]) -> ConfigurationAt:
     """The configuration of a cluster.yml with these members."""
-    return ConfigurationAt(0, birth({id_: (f"{id_}:7000", f"{id_}:8000") for id_ in node_ids}))
+    return ConfigurationAt(
+        0, bootstrap_configuration({id_: (f"{id_}:7000", f"{id_}:8000") for id_ in node_ids})
+    )
 
 
 class VirtualMember(Port):

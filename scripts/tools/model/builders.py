@@ -39,7 +39,7 @@ def new_space(space_id: str = "hq", slot_minutes: int = 60, seats: tuple[str, ..
     )
 
 
-def birth(*spaces: NewSpace) -> BirthCluster:
+def bootstrap_command(*spaces: NewSpace) -> BirthCluster:
     return BirthCluster("root", "Admin", "admin", "hash-root", spaces or (new_space(),))
 
 
@@ -58,7 +58,7 @@ class World:
         self.requests = 0
         self.applied = Applied([], [])
         if populated:
-            assert self.do(birth(*spaces)).ok
+            assert self.do(bootstrap_command(*spaces)).ok
             for user in ("ann", "bob"):
                 assert self.do(RegisterUser(user, user, user, f"hash-{user}"), scope=f"login:{user}").ok
             for user in ("root", "ann", "bob"):

@@ -62,7 +62,7 @@ class Fuzzer:
         share = rng.choice((0.0, 0.1, 0.3))
         for index, (stamp_ms, envelopes) in enumerate([*log, *[(0, [])] * ADDED_AT_END], 1):
             batch = [
-                self._changed(rng, state, each) if state.born and rng.random() < share else each
+                self._changed(rng, state, each) if state.bootstrapped and rng.random() < share else each
                 for each in envelopes
             ]
             if not batch or rng.random() < share:

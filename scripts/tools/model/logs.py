@@ -28,13 +28,13 @@ from scripts.tools.model.builders import (
     NOW_MS,
     OPEN_CELL,
     TODAY,
-    birth,
+    bootstrap_command,
     new_space,
 )
 
 Batch = tuple[int, list[Envelope]]  # stamp and envelopes
 
-BIRTH = birth(new_space("hq", 60, ("A1", "A2")), new_space("loft", 30, ("B1",)))
+BOOTSTRAP_COMMAND = bootstrap_command(new_space("hq", 60, ("A1", "A2")), new_space("loft", 30, ("B1",)))
 REVISIONS = {"hq": "1.1", "loft": "1.2"}
 STEPS_MS = [*[0] * 12, 1, 1, 5_000, 5_000, 15_000, HOUR_MS, -HOUR_MS, 9 * HOUR_MS, DAY_MS]
 TOMORROW = (TODAY + 1) * CELLS_PER_DAY
@@ -98,7 +98,9 @@ _commands: st.SearchStrategy[Command] = st.one_of(
         st.sampled_from(["", "", "", "newer"]),
     ),
     st.builds(RotateSession, _session_ids, st.integers(0, 2), st.sampled_from([HOUR_MS, MONTH_MS])),
-    st.sampled_from([*[CancelBooking(f"b{number}") for number in range(8)], CloseSession(), BIRTH]),
+    st.sampled_from(
+        [*[CancelBooking(f"b{number}") for number in range(8)], CloseSession(), BOOTSTRAP_COMMAND]
+    ),
 )
 
 
@@ -139,7 +141,7 @@ def logs(draw: st.DrawFn, *, max_batches: int = 12) -> list[Batch]:
             command,
         )
 
-    first: list[Command] = [BIRTH]
+    first: list[Command] = [BOOTSTRAP_COMMAND]
     first += [RegisterUser(user, user, user, f"hash-{user}") for user in ("ann", "bob")]
     first += [
         OpenSession(f"s{place}", user, f"hash-{user}", "", MONTH_MS)

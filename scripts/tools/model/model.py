@@ -40,7 +40,7 @@ class Taken:
 @dataclass
 class Model:
     now_ms: int = 0
-    born: bool = False
+    bootstrapped: bool = False
     seats: dict[str, set[str]] = field(default_factory=dict)
     hashes: dict[str, str] = field(default_factory=dict)  # user -> password hash
     logins: set[str] = field(default_factory=set)
@@ -81,8 +81,8 @@ class Model:
         command = envelope.command
         match command:
             case BirthCluster():
-                return self.birth(command)
-            case _ if not self.born:
+                return self.bootstrap(command)
+            case _ if not self.bootstrapped:
                 return "not-born"
             case RegisterUser():
                 if command.login_key in self.logins:
@@ -119,10 +119,10 @@ class Model:
             case _:
                 raise AssertionError(f"the logs of the model hold no {type(command).__name__}")
 
-    def birth(self, command: BirthCluster) -> str:
-        if self.born:
+    def bootstrap(self, command: BirthCluster) -> str:
+        if self.bootstrapped:
             return "already-born"
-        self.born = True
+        self.bootstrapped = True
         self.hashes[command.admin_id] = command.admin_password_hash
         self.administrators.add(command.admin_id)
         self.logins.add(command.admin_login_key)

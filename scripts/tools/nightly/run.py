@@ -68,7 +68,7 @@ class Part:
     name: str
     seed: int
     seconds: float = 0.0
-    said: str = ""  # its last line
+    summary: str = ""  # its last line
     findings: list[str] = field(default_factory=list)
 
 
@@ -105,7 +105,7 @@ def _run(part: Part, time_: Time, *words: str, environment: dict[str, str] | Non
             for line in process.stdout:
                 log.write(line)
                 print(line, end="", flush=True)
-                part.said = line.strip() or part.said
+                part.summary = line.strip() or part.summary
             return process.wait()
         finally:
             for timer in ending:
@@ -127,7 +127,7 @@ def _simulation(part: Part, given: Time) -> None:
         part, given, "scripts.tools.simulator.campaign", *words, "--report", str(given.folder / "worlds")
     )
     found = records.load(record)
-    part.said = f"{found.count} seeds, {found.simulated_hours:.2f} simulated hours, {sum(found.faults.values())} faults"
+    part.summary = f"{found.count} seeds, {found.simulated_hours:.2f} simulated hours, {sum(found.faults.values())} faults"
     part.findings += [
         f"{violation.what} | again: {violation.command} --minimise | keep: ./scripts/nightly --keep {violation.seed}:{violation.members}"
         for violation in found.violations
@@ -137,7 +137,7 @@ def _simulation(part: Part, given: Time) -> None:
 
 
 def _storm(part: Part, given: Time) -> None:
-    minutes = max(given.seconds - 40, 20) / 60  # it starts a cluster before, and judges behind
+    minutes = max(given.seconds - 40, 20) / 60  # it starts a cluster before, and checks behind
     words = [
         "--minutes",
         f"{minutes:.2f}",
@@ -150,7 +150,7 @@ def _storm(part: Part, given: Time) -> None:
     if _run(
         part, Time(given.seed, 3 * given.seconds + 300, given.folder), "scripts.tools.chaos.storm", *words
     ):
-        part.findings.append(f"{part.said} | report: {given.folder / 'storm' / 'report.html'}")
+        part.findings.append(f"{part.summary} | report: {given.folder / 'storm' / 'report.html'}")
 
 
 def _api(part: Part, given: Time) -> None:
@@ -162,7 +162,7 @@ def _api(part: Part, given: Time) -> None:
         *words,
     ):
         part.findings.append(
-            f"{part.said} | log: {given.folder / 'api.log'} | again: ./scripts/conformance --seed {given.seed}"
+            f"{part.summary} | log: {given.folder / 'api.log'} | again: ./scripts/conformance --seed {given.seed}"
         )
 
 
@@ -173,7 +173,7 @@ def _pytest(part: Part, given: Time, *words: str) -> None:
     options = ["-q", f"--junitxml={report}", *words]
     status = _run(part, given, "pytest", *options, environment=fresh)
     if status not in (0, 1) or not report.exists():
-        part.findings.append(f"pytest {' '.join(words)} ended with status {status}: {part.said}")
+        part.findings.append(f"pytest {' '.join(words)} ended with status {status}: {part.summary}")
         return
     for case in ElementTree.parse(report).iter("testcase"):
         if case.find("failure") is not None or case.find("error") is not None:
@@ -210,7 +210,7 @@ def _tests(part: Part, given: Time) -> None:
 
 def _page(part: Part, given: Time) -> None:
     if _run(part, given, "scripts.tools.nightly.first_visit"):
-        part.findings.append(part.said)
+        part.findings.append(part.summary)
 
 
 def _mutants(part: Part, given: Time) -> None:
@@ -219,7 +219,7 @@ def _mutants(part: Part, given: Time) -> None:
     if _run(
         part, Time(given.seed, given.seconds + 1800, given.folder), "scripts.tools.nightly.mutants", *words
     ):
-        part.findings.append(f"no mutant could be tried: {part.said}")
+        part.findings.append(f"no mutant could be tried: {part.summary}")
 
 
 # With the share of the time; 0: runs to its end.
@@ -342,7 +342,7 @@ def _verdict(parts: list[Part], seed: int, commit: str, folder: Path, interrupte
     width = min(shutil.get_terminal_size().columns, 200)
     print(f"\n=== verdict {'=' * 80}")
     for part in parts:
-        print(f"{'FOUND ' if part.findings else 'nothing'}  {part.name}: {part.said}"[:width])
+        print(f"{'FOUND ' if part.findings else 'nothing'}  {part.name}: {part.summary}"[:width])
         for finding in part.findings:
             print(f"    {finding}")
     findings = sum(len(part.findings) for part in parts)

@@ -35,7 +35,7 @@ PROGRAMS = {
 }
 
 
-def obstacle() -> str:
+def check_machine() -> str:
     """Why the drill cannot run on this machine; "" when it can."""
     if os.geteuid() or platform.freedesktop_os_release()["ID"] != "debian":
         return "it needs root on Debian: use a virtual machine"
@@ -89,7 +89,7 @@ def main() -> int:
     parser.add_argument("--reuse", action="store_true", help="take package and image of the last run")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     given = parser.parse_args()
-    if reason := obstacle():
+    if reason := check_machine():
         parser.error(reason)
     parts = [part for part in PARTS if part in (given.only or PARTS)]
     steps = [step for part in parts for step in PARTS[part]]

@@ -24,7 +24,7 @@ from deskraft.node.raft import guards as guard_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.log import RaftLog
-from deskraft.node.raft.membership import ConfigurationAt, birth
+from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
 from deskraft.node.storage import data_directory, snapshot_files, wal
 from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotReceiver, SnapshotWriter
@@ -61,11 +61,11 @@ def demand(promise: bool, damage: str) -> None:
 def a_lost_command_ends(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     """The forwarded command and the link are lost at once; whoever asked must hear something within the deadline."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     requests = table.core(one).requests
     if not guarded:
-        requests._forget_attempts = lambda: None  # type: ignore[method-assign]  # the defect
+        requests._clear_attempts = lambda: None  # type: ignore[method-assign]  # the defect
         requests.expire = lambda now: None  # type: ignore[method-assign]  # the defect
     table.hold = lambda _a, _b, message: isinstance(message, m.Forward)
     node = table.nodes[one]
@@ -106,7 +106,7 @@ class _Pickle:
 def a_hostile_entry_runs_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """A member that was taken over sends entries that are pickles, of the two kinds that the library would unpickle."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     one = table.followers(leader)[0]
     if not guarded:
         patch.setattr(library, "pickle", _Pickle)
@@ -117,7 +117,7 @@ def a_hostile_entry_runs_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> No
     bomb = b"\x00" + pickle.dumps(_Malice())
     message = m.AppendEntries(term, 10_000, index + 1, index, term, [(bomb, index + 1, term)])
     core.receive(leader.node_id, message)
-    core.step()
+    core.tick()
     demand(not struck, "an entry ran code of its sender's choice")
 
 
@@ -127,7 +127,7 @@ def a_hostile_entry_runs_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> No
 def a_cut_off_leader_gives_up(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     """CheckQuorum: a leader that hears from too few knows within two seconds that it leads no more."""
     table = Table(5)
-    leader = table.born()
+    leader = table.bootstrapped()
     if not guarded:
         leader.guard.engine._SyncObj__conf.leaderFallbackTimeout = STOCK_FALLBACK_SECONDS
     table.isolate(leader.node_id, table.followers(leader)[0])
@@ -142,7 +142,9 @@ IDENTITY = data_directory.DiskIdentity(
     "desks",
     "n1",
     "1" * 32,
-    ConfigurationAt(0, birth({id_: (f"{id_}:7000", f"{id_}:8000") for id_ in ("n1", "n2", "n3")})),
+    ConfigurationAt(
+        0, bootstrap_configuration({id_: (f"{id_}:7000", f"{id_}:8000") for id_ in ("n1", "n2", "n3")})
+    ),
 )
 
 
@@ -215,14 +217,14 @@ def a_journal_without_its_snapshot_stops(guarded: bool, _patch: pytest.MonkeyPat
 # H12: large entries.
 
 
-def no_entry_is_cut_in_pieces(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
+def no_entry_is_split(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     """An entry over the library's default batch size, which its chunked path would break."""
     table = Table(segment_bytes=wal.SEGMENT_BYTES)
-    leader = table.born()
+    leader = table.bootstrapped()
     if not guarded:
         for core in table.cores():
             core.guard.engine._SyncObj__conf.appendEntriesBatchSizeBytes = STOCK_BATCH_BYTES
-    # Without the batch limit this runs into the assertion on the path itself: pieces never leave.
+    # Without the batch limit this runs into the assertion on the path itself: chunks never leave.
     table.execute(leader.node_id, 50, register("ann", "x" * STOCK_BATCH_BYTES))
     table.run(1.0)
     demand(table.agreed(), "a large entry does not reach everybody")
@@ -254,30 +256,30 @@ def a_tail_nobody_compared_stays_uncommitted(guarded: bool, _patch: pytest.Monke
 def a_lagging_member_costs_little(guarded: bool, _patch: pytest.MonkeyPatch) -> None:
     """A follower is behind the start of the leader's log while no snapshot is ready: the leader must not talk without pause."""
     table = Table()
-    leader = table.born()
+    leader = table.bootstrapped()
     away, other = table.followers(leader)
     table.crash(away)
     for number in range(20):
         table.execute(other, 100 + number, register(f"user{number}"))
     leader.journal.trim_to(leader.journal.last_index - 2)
     if not guarded:
-        _say_not_yet(table, leader)
+        _send_not_yet(table, leader)
     table.restart(away)
     table.run(1.0)
 
 
-def _say_not_yet(table: Table, leader: Core) -> None:
+def _send_not_yet(table: Table, leader: Core) -> None:
     """The stock leader: "not yet" messages for as long as the library's own clock says that it may."""
     guard = leader.guard
     outgoing = guard._outgoing_append
-    said: list[float] = []
+    result: list[float] = []
 
     def not_yet(peer_id: str, message: dict[str, Any]) -> None:
         if "serialized" not in message:
             outgoing(peer_id, message)
             return
-        said.append(table.now)
-        demand(said.count(table.now) < STORM_MESSAGES, f"{STORM_MESSAGES} messages in one moment")
+        result.append(table.now)
+        demand(result.count(table.now) < STORM_MESSAGES, f"{STORM_MESSAGES} messages in one moment")
 
     guard._outgoing_append = not_yet  # type: ignore[method-assign]  # the defect
 
@@ -359,7 +361,7 @@ def a_member_gone_astray_stops(guarded: bool, patch: pytest.MonkeyPatch) -> None
     for module in (core_module, digests_module):
         patch.setattr(module, "CHECKPOINT_EVERY", 8)
     table = Table()
-    table.born("n1")
+    table.bootstrapped("n1")
     if not guarded:
         for core in table.cores():
             core.digests._compare = lambda index, reported: None  # type: ignore[method-assign]  # the defect

@@ -38,7 +38,7 @@ def compactions() -> Settings:
 
 
 def fetches() -> Settings:
-    """Members that lag are sent snapshots piece by piece, slowly, while newer ones are written."""
+    """Members that lag are sent snapshots chunk by chunk, slowly, while newer ones are written."""
     return Settings(
         faults=("install", "slow_link", "install"),
         fault_every_seconds=0.8,

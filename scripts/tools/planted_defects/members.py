@@ -11,7 +11,7 @@ import pytest
 
 from deskraft.node.raft import membership_changes as changes_module
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.birth import Birth
+from deskraft.node.raft.bootstrap import BootstrapCheck
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.membership import Change, Configuration, Introduction, Verdict
 from deskraft.node.raft.membership_changes import MembershipChanges
@@ -49,7 +49,7 @@ def one_change_at_a_time(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     if not guarded:
         patch.setattr(MembershipChanges, "_refuse_unless_idle", lambda _self, _latest: None)
     table = Table(5)
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     rest = ("n3", "n4", "n5")
     table.isolate("n1", "n2")
     for number, member_id in enumerate(("n5", "n4")):
@@ -63,7 +63,7 @@ def one_change_at_a_time(guarded: bool, patch: pytest.MonkeyPatch) -> None:
 def a_fresh_leader_changes_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """Four voters and two leaders one after the other, each of which removes the other (Ongaro's note of 2015)."""
     table = Table(4)
-    first = table.born("n1")
+    first = table.bootstrapped("n1")
     if not guarded:
         patch.setattr(Core, "own_term_applied", lambda self: self.guard.leading)
     table.isolate("n1")
@@ -88,7 +88,7 @@ def a_learner_does_not_count(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """A leader that has lost the other voters writes with two learners at its side."""
     table = Table(3)
     table.maintains_links = True
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     for node_id in ("n4", "n5"):
         table.change("n1", Change("add", node_id, f"{node_id}:7000", f"{node_id}:8000"))
         table.join(node_id, "n1", wants_vote=False)
@@ -108,12 +108,12 @@ def a_learner_does_not_count(guarded: bool, patch: pytest.MonkeyPatch) -> None:
 def a_wiped_member_does_not_vote(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """Of the two that hold an answered write one dies and the other loses its disk; the third must not lead with that one."""
     if not guarded:
-        patch.setattr(Core, "judge", _welcome)
+        patch.setattr(Core, "check_admission", _welcome)
         patch.setattr(Configuration, "counts", _by_name)
-        patch.setattr(Birth, "awaits", _nobody)
+        patch.setattr(BootstrapCheck, "awaits", _nobody)
     table = Table(3)
     table.maintains_links = True
-    table.born("n1")
+    table.bootstrapped("n1")
     table.isolate("n3")
     outcome = table.execute("n1", 50, register("ann"))
     assert outcome.ok, "the scenario: the write is answered"
@@ -133,10 +133,10 @@ def a_wiped_member_does_not_vote(guarded: bool, patch: pytest.MonkeyPatch) -> No
 def two_empty_disks_begin_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> None:
     """One was replaced and has nothing yet, the other was lost just now; nobody else hears them."""
     if not guarded:
-        patch.setattr(Birth, "awaits", _nobody)
+        patch.setattr(BootstrapCheck, "awaits", _nobody)
     table = Table(3)
     table.maintains_links = True
-    table.born("n1")
+    table.bootstrapped("n1")
     table.crash("n3")
     table.wipe("n3")
     table.run(2.0)
@@ -155,7 +155,7 @@ def two_empty_disks_begin_nothing(guarded: bool, patch: pytest.MonkeyPatch) -> N
         )
 
 
-def _nobody(_birth: Birth) -> list[str]:
+def _nobody(_bootstrap_command: BootstrapCheck) -> list[str]:
     return []
 
 
@@ -174,7 +174,7 @@ def a_removed_leader_does_not_lead(guarded: bool, patch: pytest.MonkeyPatch) -> 
         patch.setattr(changes_module, "_unchanged_voters", lambda old, _new: set(old.by_id))
     table = Table(3)
     table.maintains_links = True
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     table.change("n2", Change("remove", "n1"))
     table.run(0.5)
     removed = "n1" not in leader.applied_membership.configuration.by_id

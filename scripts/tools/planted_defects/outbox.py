@@ -35,23 +35,23 @@ def advance_the_cursor_before_delivery(patch: pytest.MonkeyPatch) -> None:
 
 def keep_the_cursor_to_oneself(patch: pytest.MonkeyPatch) -> None:
     """The next leader does not know the cursors of the sinks, and goes on from now."""
-    sound = SinkScheduler._examine
+    original = SinkScheduler._examine
 
     def forgetful(self: SinkScheduler, state: object, *more: object) -> None:
         if not hasattr(self, "_begun"):
             self._begun = True  # type: ignore[attr-defined]
-            if self._turn:  # another leader has settled something
+            if self._sequence:  # another leader has settled something
                 self._examined = max(self._examined, state.feed.last or (0, 0))  # type: ignore[attr-defined]
-        sound(self, state, *more)  # type: ignore[arg-type]
+        original(self, state, *more)  # type: ignore[arg-type]
 
     patch.setattr(SinkScheduler, "_examine", forgetful)
 
 
-def forget_who_is_held_back(patch: pytest.MonkeyPatch) -> None:
+def lose_held_back(patch: pytest.MonkeyPatch) -> None:
     """What is held back is tried again, and nothing waits for it."""
-    sound = SinkScheduler._choose_held
+    original = SinkScheduler._choose_held
 
     def careless(self: SinkScheduler, held: object, busy: set[str], *more: object) -> None:
-        sound(self, held, set(), *more)  # type: ignore[arg-type]
+        original(self, held, set(), *more)  # type: ignore[arg-type]
 
     patch.setattr(SinkScheduler, "_choose_held", careless)

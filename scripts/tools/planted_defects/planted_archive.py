@@ -11,7 +11,7 @@ from deskraft.node.archive import segments
 from deskraft.node.archive.keeper import ArchiveKeeper, Outcome
 from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.snapshot_files import SnapshotReceiver
-from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Row, segment_of
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.store.bookings import BookingStore
@@ -48,7 +48,7 @@ def installations() -> Settings:
 
 def erasures() -> Settings:
     """Disks have to forget within seconds."""
-    return replace(settling_soon(), forgets_soon=True, calm_seconds=12.0)
+    return replace(settling_soon(), short_retention=True, calm_seconds=12.0)
 
 
 def do_not_sync(patch: pytest.MonkeyPatch) -> None:
@@ -64,37 +64,39 @@ def do_not_sync(patch: pytest.MonkeyPatch) -> None:
 
 def do_not_store(patch: pytest.MonkeyPatch) -> None:
     """Only full segments are written."""
-    sound = ArchiveKeeper.store
+    original = ArchiveKeeper.store
 
     def store(self: ArchiveKeeper, view: ArchiveView, rows: int) -> Outcome:
-        return sound(self, view, view.span(segment_of(rows)).start)
+        return original(self, view, view.span(segment_of(rows)).start)
 
     patch.setattr(ArchiveKeeper, "store", store)
 
 
 def do_not_fetch(patch: pytest.MonkeyPatch) -> None:
     """A fetched snapshot is published whatever rows are here."""
-    sound = SnapshotReceiver.publish
-    patch.setattr(SnapshotReceiver, "publish", lambda self, versions, _rows: sound(self, versions, 1 << 60))
+    original = SnapshotReceiver.publish
+    patch.setattr(
+        SnapshotReceiver, "publish", lambda self, versions, _rows: original(self, versions, 1 << 60)
+    )
 
 
 def append_twice(patch: pytest.MonkeyPatch) -> None:
     """On all members alike, so their digests agree."""
-    sound = settling._append
-    patch.setattr(settling, "_append", lambda *terms: [sound(*terms) for _ in range(2)])
+    original = sweep._append
+    patch.setattr(sweep, "_append", lambda *terms: [original(*terms) for _ in range(2)])
 
 
 def do_not_append(patch: pytest.MonkeyPatch) -> None:
     """The same."""
-    patch.setattr(settling, "_append", lambda *_: None)
+    patch.setattr(sweep, "_append", lambda *_: None)
 
 
 def keep_in_the_state(patch: pytest.MonkeyPatch) -> None:
     """An archived booking is still found by its id."""
-    sound = BookingStore.remove
+    original = BookingStore.remove
 
     def remove(self: BookingStore, booking: Booking, at: int) -> None:
-        sound(self, booking, at)
+        original(self, booking, at)
         self.by_id[booking.id] = booking
 
     patch.setattr(BookingStore, "remove", remove)
@@ -104,11 +106,11 @@ def change_one_row(node: SimNode) -> None:
     """On one member one row has another owner."""
     assert node.core is not None
     archive = node.core.state.archive
-    sound = archive.append
+    original = archive.append
 
     def append(row: Row, facts: Facts) -> None:
         is_odd = node.node_id == "n2" and archive.mark.rows == ODD_ROW
-        sound(msgspec.structs.replace(row, owner="somebody") if is_odd else row, facts)
+        original(msgspec.structs.replace(row, owner="somebody") if is_odd else row, facts)
 
     archive.append = append  # type: ignore[method-assign]  # the defect
 

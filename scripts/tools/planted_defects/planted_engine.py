@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from scripts.tools.model import judges
+from scripts.tools.model import properties
 from scripts.tools.planted_defects import directed, kinds, members, rules, worlds
 from scripts.tools.planted_defects.registry import Control, Directed, Elsewhere, InLogs, InWorld
 
@@ -153,7 +153,7 @@ ENGINE: list[Control] = [
         "a retry is carried out a second time",
         "the memory of outcomes, `State._decide`",
         "a known key is not looked up",
-        InLogs(rules.NoLookup, judges.repetitions),
+        InLogs(rules.NoLookup, properties.repetitions),
         "took effect|after",
     ),
     Control(
@@ -217,7 +217,7 @@ ENGINE: list[Control] = [
         "an entry over the batch size takes a path that breaks it",
         "batches are bounded far below the 4 MiB of a message, `node/raft/engine.py`; the path is an assertion",
         "the stock 64 KiB",
-        Directed(directed.no_entry_is_cut_in_pieces),
+        Directed(directed.no_entry_is_split),
         "H12|pickled",
     ),
     Control(
@@ -233,7 +233,7 @@ ENGINE: list[Control] = [
         "change-before-own-entry",
         "H13",
         "a new leader changes the membership while its predecessor's change may still be undone",
-        "`Core.own_term_applied`, asked by `Changes.ask`",
+        "`Core.own_term_applied`, asked by `Changes.request`",
         "who leads may change it at once",
         Directed(members.a_fresh_leader_changes_nothing),
         "different committed entries",
@@ -251,7 +251,7 @@ ENGINE: list[Control] = [
         "wiped-member-votes",
         "H13, invariant 7",
         "a member that lost its disk comes back under its name and helps to elect who lacks what it had confirmed",
-        "`membership.judge`, `Configuration.counts`: the disk that is meant",
+        "`membership.check_admission`, `Configuration.counts`: the disk that is meant",
         "the name is enough",
         Directed(members.a_wiped_member_does_not_vote),
         "without a write",
@@ -260,7 +260,7 @@ ENGINE: list[Control] = [
         "empty-disks-elect",
         "H13, invariant 7",
         "members with empty disks elect each other and begin an empty cluster beside the one that they have forgotten",
-        "`node/raft/birth.py`: an empty disk waits for all",
+        "`node/raft/bootstrap.py`: an empty disk waits for all",
         "an empty disk votes like any other",
         Directed(members.two_empty_disks_begin_nothing),
         "two leaders in term",
@@ -269,7 +269,7 @@ ENGINE: list[Control] = [
         "removed-leader-leads",
         "H13",
         "a leader that was removed goes on",
-        "`Changes.ask`: it hands over first",
+        "`Changes.request`: it hands over first",
         "it writes its own removal",
         Directed(members.a_removed_leader_does_not_lead),
         "no member any more",

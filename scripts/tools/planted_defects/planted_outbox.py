@@ -31,7 +31,7 @@ OUTBOX = [
         "what is held back is overtaken by later events of its subject",
         "a subject with a held event is busy, `Dispatch._choose_held`",
         "nothing waits for it",
-        InWorld(hurried, patch=outbox.forget_who_is_held_back, budget=8),
+        InWorld(hurried, patch=outbox.lose_held_back, budget=8),
         "another order",
     ),
 ]

@@ -152,9 +152,9 @@ OWN: list[Control] = [
         "founding-from-applied",
         "invariant 7",
         "wiped members and one that has just restarted begin an empty cluster, and its log is truncated",
-        "`node/raft/birth.py`: an empty disk asks for logs, not for what is applied",
+        "`node/raft/bootstrap.py`: an empty disk asks for logs, not for what is applied",
         "it asks for what is applied; a restart forgets the commit index, and there is no early snapshot",
-        InWorld(kinds.losses, patch=worlds.founding_from_what_is_applied, budget=24),
+        InWorld(kinds.losses, patch=worlds.bootstrap_from_what_is_applied, budget=24),
         "empty cluster beside data",
     ),
     Control(
@@ -163,7 +163,7 @@ OWN: list[Control] = [
         "a member that has just restarted lets a leader replace what is committed",
         "the commit index is in the journal, `RaftJournal.take_frames`",
         "it begins at 1 after a restart",
-        Elsewhere("tests/node/test_birth.py::test_a_restarted_member_knows_what_is_committed"),
+        Elsewhere("tests/node/test_bootstrap.py::test_a_restarted_member_knows_what_is_committed"),
     ),
     Control(
         "frames-not-numbered",

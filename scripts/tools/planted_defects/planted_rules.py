@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from scripts.tools.model import judges
+from scripts.tools.model import properties
 from scripts.tools.planted_defects import directed, kinds, rules, worlds
 from scripts.tools.planted_defects.registry import Control, Directed, InLogs, InWorld
 
@@ -13,7 +13,7 @@ RULES: list[Control] = [
         "rules look at the clock of the machine",
         "time is the stamp in the entry, `State.apply`",
         "each member's clock is another few minutes ahead",
-        InLogs(rules.LocalClock, judges.partings),
+        InLogs(rules.LocalClock, properties.partings),
         "part",
     ),
     Control(
@@ -22,7 +22,7 @@ RULES: list[Control] = [
         "members whose code differs answer differently",
         "the digest covers every outcome, `State._next_digest`",
         "one member says `past` where the other says `closed`",
-        InLogs(rules.OddOutcome, judges.partings),
+        InLogs(rules.OddOutcome, properties.partings),
         "part",
     ),
     Control(
@@ -58,7 +58,7 @@ RULES: list[Control] = [
         "two live bookings of a seat overlap",
         "`Occupancy.claim`",
         "it never sees that a cell is taken",
-        InLogs(rules.NoOverlapCheck, judges.departures),
+        InLogs(rules.NoOverlapCheck, properties.departures),
         "hold|instead",
     ),
     Control(
@@ -76,7 +76,7 @@ RULES: list[Control] = [
         "a booking over midnight holds only its first day",
         "`Occupancy.claim`: one mask for each day",
         "the second day is left out",
-        InLogs(rules.LostMidnight, judges.departures),
+        InLogs(rules.LostMidnight, properties.departures),
     ),
     Control(
         "cells-kept",
@@ -84,7 +84,7 @@ RULES: list[Control] = [
         "a cancelled booking goes on holding its seat",
         "`Tables.end_booking`",
         "cells are not given back",
-        InLogs(rules.KeepsCells, judges.departures),
+        InLogs(rules.KeepsCells, properties.departures),
     ),
     Control(
         "cells-claimed-first",
@@ -92,7 +92,7 @@ RULES: list[Control] = [
         "a refusal has taken cells before it refused",
         "rules look first and change after, `book_seat`",
         "refused requests hold their cells",
-        InLogs(rules.ClaimsFirst, judges.departures),
+        InLogs(rules.ClaimsFirst, properties.departures),
         "bitmap",
     ),
     Control(
@@ -101,7 +101,7 @@ RULES: list[Control] = [
         "a refusal has changed a table before it refused",
         "rules look first and change after, `cancel_booking`",
         "a refused cancellation ends a session",
-        InLogs(rules.EndsSessionFirst, judges.changing_refusals),
+        InLogs(rules.EndsSessionFirst, properties.changing_refusals),
         "changed",
     ),
     Control(
@@ -110,7 +110,7 @@ RULES: list[Control] = [
         "outcomes are forgotten at once",
         "`Tables.remember`",
         "nothing is kept",
-        InLogs(rules.NoMemory, judges.repetitions),
+        InLogs(rules.NoMemory, properties.repetitions),
     ),
     Control(
         "outcomes-not-in-snapshot",
@@ -118,7 +118,7 @@ RULES: list[Control] = [
         "a member that comes from a snapshot carries commands out again",
         "outcomes are a primary table, `statemachine/snapshot/tables.py`",
         "a snapshot holds none",
-        InLogs(rules.ForgetsAtSnapshot, judges.partings),
+        InLogs(rules.LosesOutcomesAtSnapshot, properties.partings),
         "part",
     ),
     Control(
@@ -127,7 +127,7 @@ RULES: list[Control] = [
         "keys and sessions never end",
         "`Tables.expire`",
         "nothing expires",
-        InLogs(rules.NeverExpires, judges.departures),
+        InLogs(rules.NeverExpires, properties.departures),
     ),
     Control(
         "expiry-ahead-of-log",
@@ -135,7 +135,7 @@ RULES: list[Control] = [
         "keys end by a clock that is ahead of the log",
         "`Tables.expire` looks at log time",
         "a clock half an hour ahead",
-        InLogs(rules.ExpiresByWallClock, judges.departures),
+        InLogs(rules.ExpiresByWallClock, properties.departures),
     ),
     Control(
         "expiry-by-wall-clock",
@@ -179,7 +179,7 @@ RULES: list[Control] = [
         "what is offered instead is taken as well",
         "`Occupancy.free_neighbours`",
         "neighbours are offered unseen",
-        InLogs(rules.HopefulOffers, judges.empty_offers),
+        InLogs(rules.HopefulOffers, properties.empty_offers),
         "offered",
     ),
     Control(

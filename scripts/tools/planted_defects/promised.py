@@ -89,7 +89,7 @@ def only_that_day_counts(patch: pytest.MonkeyPatch) -> None:
         want: BookSeat,
         leaving: Booking | None,
         others: deprecated.Places,
-    ) -> policies.Breach | None:
+    ) -> policies.LimitViolation | None:
         day = deprecated._window_of(want.grid, want.start_cell)
         want = structs.replace(want, grid=structs.replace(want.grid, week=day, month=day))
         return as_it_is(tables, policy, user_id, want, leaving, others)
@@ -117,7 +117,7 @@ def lists_are_not_compared(patch: pytest.MonkeyPatch) -> None:
 
 def nobody_is_notified(patch: pytest.MonkeyPatch) -> None:
     """Bookings that a change touches are neither cancelled nor reported."""
-    patch.setattr(spaces, "settle", lambda *_: None)
+    patch.setattr(spaces, "resolve_affected", lambda *_: None)
 
 
 def anybody_administers(patch: pytest.MonkeyPatch) -> None:
@@ -140,7 +140,7 @@ def anybody_administers(patch: pytest.MonkeyPatch) -> None:
 def no_policy_binds(patch: pytest.MonkeyPatch) -> None:
     """Nobody counts what a user has."""
     patch.setattr(deprecated, "check_booking_policy", lambda *_, **__: None)
-    patch.setattr(personal_limits, "first_breach", lambda *_: None)
+    patch.setattr(personal_limits, "check_limits", lambda *_: None)
 
 
 def blocking_ends_nothing(patch: pytest.MonkeyPatch) -> None:
@@ -242,11 +242,11 @@ def nobody_is_left_in_the_feed(guarded: bool, patch: pytest.MonkeyPatch) -> None
     """An account is erased in several entries, and between them a change emits an event for a booking that is still to be made anonymous."""
     patch.setattr(users, "ERASE_STEP", 1)
     if not guarded:
-        forget = Tables.erase_from_events
+        purge = Tables.erase_from_events
 
         def only_at_first(tables: Tables, context: ApplyContext, user_id: str) -> None:
             if tables.accounts.users[user_id].login_key:
-                forget(tables, context, user_id)
+                purge(tables, context, user_id)
 
         patch.setattr(Tables, "erase_from_events", only_at_first)
     world = World()

@@ -9,7 +9,7 @@ There are four ways to catch a defect:
 `InWorld`    whole simulated clusters (`scripts.tools.simulator`); the seed that shows it is pinned in `seeds.json`, found by
 `scripts.tools.planted_defects.search`
 `Directed`   a scenario of chosen steps, for orders that chance rarely finds; called once with the guard and once without
-`InLogs`     random logs against the plain model and the other judges of the state machine
+`InLogs`     random logs against the plain model and the other checkers of the state machine
 `Elsewhere`  a test of another room that takes the guard away itself, by a parameter
 """
 
@@ -28,7 +28,7 @@ from scripts.tools.model.logs import Batch
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.world import Settings, World
 
-# a judge complains, a member refuses to start, an assertion of the product holds
+# a checker complains, a member refuses to start, an assertion of the product holds
 CAUGHT = (
     AssertionError,
     StorageError,
@@ -74,15 +74,15 @@ class Directed:
 
 @dataclass(frozen=True)
 class InLogs:
-    """Random logs: `judge` lists what is wrong with how a state machine carries out a log."""
+    """Random logs: `check` lists what is wrong with how a state machine carries out a log."""
 
     broken: type[State]
-    judge: Callable[[list[Batch], Callable[[], State]], list[str]]
+    check: Callable[[list[Batch], Callable[[], State]], list[str]]
     budget: int = 400  # logs
 
     def complaints(self, batches: list[Batch], *, guarded: bool) -> list[str]:
-        """What the judge says of one log. A class of its own for each call, so that what it counts begins anew."""
-        return self.judge(batches, State if guarded else type("Broken", (self.broken,), {}))
+        """What the checker says of one log. A class of its own for each call, so that what it counts begins anew."""
+        return self.check(batches, State if guarded else type("Broken", (self.broken,), {}))
 
 
 @dataclass(frozen=True)
@@ -103,7 +103,7 @@ class Control:
     guard: str  # what mends it, and where
     removed: str  # how the guard is taken away
     by: InWorld | Directed | InLogs | Elsewhere
-    says: str = ""  # a pattern that the complaint must match
+    expected_text: str = ""  # a pattern that the complaint must match
 
 
 def pinned_seeds() -> dict[str, int]:

@@ -21,7 +21,7 @@ from scripts.tools.simulator.disk import SimDisk, SimFile, SimulatedCrashError
 
 SEGMENT_BYTES = 8 << 9
 TRIALS = 60
-CALLS = 40
+ROUTES = 40
 
 
 def _journal_life(disk: SimDisk) -> None:
@@ -39,7 +39,7 @@ def _payloads(disk: SimDisk) -> list[bytes]:
 
 def _crashed(trial: int, *, machine: bool) -> SimDisk:
     disk = SimDisk(random.Random(trial))
-    disk.crash_in = trial % CALLS
+    disk.crash_in = trial % ROUTES
     with contextlib.suppress(SimulatedCrashError):
         _journal_life(disk)
     disk.crash(machine)
@@ -129,7 +129,7 @@ def who_steps_down_is_quiet(guarded: bool, patch: pytest.MonkeyPatch) -> None:
 
         patch.setattr(Guard, "_state_changed", in_sight)
     table = Table()
-    old = table.born()
+    old = table.bootstrapped()
     table.run(3.0)  # the library's own timer, which a leader does not wind up, runs out
     table.isolate(old.node_id)
     table.run(3.0, lambda: _new_leader(table, old) is not None)

@@ -16,7 +16,7 @@ from deskraft.statemachine.store.tables import ApplyContext
 
 
 class LocalClock(State):
-    """Judges by the clock of the machine it runs on: every member that is made has another one."""
+    """Checks by the clock of the machine it runs on: every member that is made has another one."""
 
     made = 0
 
@@ -165,7 +165,7 @@ class ExpiresByWallClock(State):
         self.now_ms -= 1_800_000
 
 
-class ForgetsAtSnapshot(State):
+class LosesOutcomesAtSnapshot(State):
     """A snapshot holds no outcomes."""
 
     def freeze(self) -> FrozenState:

@@ -32,7 +32,7 @@ def search(control: Control, by: InWorld, seeds: int) -> tuple[int, str] | None:
     pinned = pinned_seeds().get(control.name, 0)
     for seed in (pinned, *(seed for seed in range(seeds) if seed != pinned)):
         found = complaint(by, seed, guarded=False)
-        if found is not None and re.search(control.says, found):
+        if found is not None and re.search(control.expected_text, found):
             return seed, found
         if found is not None:
             print(f"{control.name}: seed {seed} complains of something else: {found}")

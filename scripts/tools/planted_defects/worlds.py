@@ -12,7 +12,7 @@ import pytest
 from deskraft.node import pipeline
 from deskraft.node.pipeline import Pipeline
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.birth import Birth
+from deskraft.node.raft.bootstrap import BootstrapCheck
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.disk_reserves import Reserves
 from deskraft.node.raft.guards import Guard
@@ -73,12 +73,12 @@ def journal_never_synced(node: SimNode) -> None:
     log = node.log
     rotate = log._rotate
 
-    def rotate_and_forget(body: bytes) -> None:
+    def rotate_and_drop(body: bytes) -> None:
         rotate(body)
         assert log._file is not None
         log._file = _NeverSynced(log._file)
 
-    log._rotate = rotate_and_forget  # type: ignore[method-assign]  # the defect
+    log._rotate = rotate_and_drop  # type: ignore[method-assign]  # the defect
     if log._file is not None:
         log._file = _NeverSynced(log._file)
 
@@ -208,7 +208,7 @@ def disagreement_clears_journal(patch: pytest.MonkeyPatch) -> None:
 # Lost disks.
 
 
-def forget_commit_index(patch: pytest.MonkeyPatch) -> None:
+def lose_commit_index(patch: pytest.MonkeyPatch) -> None:
     """After a restart a member takes nothing in its journal for committed."""
     replay = RaftLog.replay.__func__  # type: ignore[attr-defined]  # the function under the class method
 
@@ -220,19 +220,19 @@ def forget_commit_index(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(RaftLog, "replay", classmethod(forgetful))
 
 
-def founding_from_what_is_applied(patch: pytest.MonkeyPatch) -> None:
+def bootstrap_from_what_is_applied(patch: pytest.MonkeyPatch) -> None:
     """An empty disk asks the others what they have applied, and who has just restarted without a snapshot has applied nothing."""
-    forget_commit_index(patch)
+    lose_commit_index(patch)
     patch.setattr(pipeline, "FIRST_SNAPSHOT_ENTRIES", 1 << 40)
 
-    def awaits(self: Birth) -> list[str]:
+    def awaits(self: BootstrapCheck) -> list[str]:
         configuration = self._journal.membership.configuration
-        if configuration.founded or self._journal.last_index > 1:
+        if configuration.has_cluster_id or self._journal.last_index > 1:
             return []
         others = [voter_id for voter_id in configuration.voters if voter_id != self._node_id]
         return [id_ for id_ in others if id_ not in self._present or self._introductions[id_].founding != ""]
 
-    patch.setattr(Birth, "awaits", awaits)
+    patch.setattr(BootstrapCheck, "awaits", awaits)
 
 
 # H4, H15, H16: what a follower believes.
@@ -319,7 +319,7 @@ def reads_without_index(node: SimNode) -> None:
 def leader_reads_unproven(node: SimNode) -> None:
     """Who believes that it leads answers from its own commit index without asking anybody."""
     core = core_of(node)
-    core.leader_reads.ask = lambda on_index, own_term_applied, now: on_index(  # type: ignore[method-assign]  # the defect
+    core.leader_reads.request = lambda on_index, own_term_applied, now: on_index(  # type: ignore[method-assign]  # the defect
         core.guard.commit_index if core.guard.leading else -1
     )
 

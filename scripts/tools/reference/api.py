@@ -30,7 +30,7 @@ BOUNDS = {
 
 @cache
 def _document() -> Schema:
-    document: Schema = find("document")(find("API_CALLS"), "demo")
+    document: Schema = find("document")(find("API_ROUTES"), "demo")
     return document
 
 
@@ -108,7 +108,7 @@ def _endpoint(call: Any) -> Iterator[str]:
 def endpoints() -> Iterator[str]:
     """api.md"""
     areas: dict[str, list[Any]] = {}
-    for call in sorted(find("API_CALLS"), key=lambda call: (_area(call.path), call.path, call.method)):
+    for call in sorted(find("API_ROUTES"), key=lambda call: (_area(call.path), call.path, call.method)):
         areas.setdefault(_area(call.path), []).append(call)
     yield "# API reference"
     yield (

@@ -12,18 +12,22 @@ from scripts.tools.reference.source import docstring, find
 POSITION = (7, 2)
 
 
-def _sample(story: Any, view: Any) -> str:
-    event = find("cloud_event")("demo", POSITION, story, view)
+def _sample(public_event: Any, view: Any) -> str:
+    event = find("cloud_event")("demo", POSITION, public_event, view)
     return f"```json\n{json.dumps(event, indent=2, ensure_ascii=False)}\n```"
 
 
-def _readers(story: Any) -> str:
-    if story.public is not None and story.public.type == story.type:
-        return "all users" + (", `by_user_id` to administrators only" if "by_user_id" in story.data else "")
+def _readers(public_event: Any) -> str:
+    if public_event.public is not None and public_event.public.type == public_event.type:
+        return "all users" + (
+            ", `by_user_id` to administrators only" if "by_user_id" in public_event.data else ""
+        )
     readers = (
-        "administrators" + ", staff of the space" * bool(story.desks) + " and the user" * bool(story.users)
+        "administrators"
+        + ", staff of the space" * bool(public_event.desks)
+        + " and the user" * bool(public_event.users)
     )
-    return readers + ("; others see only the public part" if story.public is not None else "")
+    return readers + ("; others see only the public part" if public_event.public is not None else "")
 
 
 def events() -> Iterator[str]:
@@ -31,12 +35,12 @@ def events() -> Iterator[str]:
     yield "# Event types"
     yield "A sample of every kind of event. [Events](../../integrating/events.md) explains how to receive them."
     for event in EVERY_EVENT:
-        story = find("story_of")(event)
-        yield f"## `{story.type}`"
+        public_event = find("to_public_event")(event)
+        yield f"## `{public_event.type}`"
         yield docstring(type(event)).partition("\n\n")[0]  # the rest is about the stored record
-        yield f"Visible to {_readers(story)}."
-        yield _sample(story, story)
-        if story.public is not None and story.public.type != story.type:
-            yield f"<details><summary>as others see it: <code>{story.public.type}</code></summary>"
-            yield _sample(story, story.public)
+        yield f"Visible to {_readers(public_event)}."
+        yield _sample(public_event, public_event)
+        if public_event.public is not None and public_event.public.type != public_event.type:
+            yield f"<details><summary>as others see it: <code>{public_event.public.type}</code></summary>"
+            yield _sample(public_event, public_event.public)
             yield "</details>"

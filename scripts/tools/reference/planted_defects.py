@@ -16,8 +16,8 @@ def caught_by(control: Control, seeds: dict[str, int]) -> tuple[str, str]:
             return f"simulated cluster, seed {seeds.get(control.name, 'none yet')}", f"{budget} seeds"
         case Directed(scenario=scenario):
             return f"scenario `{scenario.__name__}`", "1 run"
-        case InLogs(judge=judge, budget=budget):
-            return f"random logs, judge `{judge.__name__}`", f"{budget} logs"
+        case InLogs(check=check, budget=budget):
+            return f"random logs, judge `{check.__name__}`", f"{budget} logs"
         case Elsewhere(test=test):
             return f"`{test.rpartition('/')[2]}`", "1 run"
 

@@ -115,7 +115,7 @@ SHARES = (
         "api/test_limits.py::test_streams_of_one_user",
     ),
     Share(
-        "turns.MAX_READS",
+        "fair_queue.MAX_READS",
         "Callers take turns, and one without a read is still let in",
         "Ends with the requests",
         "node/test_archive_upkeep.py::test_a_flood_of_one_caller_keeps_nobody_out",

@@ -25,7 +25,7 @@ from scripts.tools.release.surface import recording, session
 VERSION_TEXT = re.compile(r"\d+\.\d+\.\d+")
 DEVELOPMENT = r"\.dev\d+"  # the suffix of a version between releases
 # Where the version is said, as text before it and text behind: of CHANGELOG.md the newest with a date, elsewhere each time.
-SAID = {
+VERSION_PATTERNS = {
     "pyproject.toml": ('\nversion = "', '"\n'),
     "README.md": ("| **Status** | version ", ", "),
     "docs/reference/samples.md": ('"program": "', '"'),
@@ -36,10 +36,10 @@ UNRELEASED = "\n## [Unreleased]\n"
 RUNS = f"runs versions {MIN_VERSION} to {VERSION}"
 
 
-def said(root: Path = ROOT) -> dict[str, str]:
+def read_versions(root: Path = ROOT) -> dict[str, str]:
     """The version by each file; "" where there is none."""
     found = {}
-    for name, (before, behind) in SAID.items():
+    for name, (before, behind) in VERSION_PATTERNS.items():
         text = (root / name).read_text(encoding="utf-8")
         match = re.search(
             f"{re.escape(before)}({VERSION_TEXT.pattern}(?:{DEVELOPMENT})?){re.escape(behind)}", text
@@ -48,12 +48,12 @@ def said(root: Path = ROOT) -> dict[str, str]:
     return found
 
 
-def say(version: str, today: str, root: Path = ROOT) -> None:
+def write_version(version: str, today: str, root: Path = ROOT) -> None:
     """Write the version into each file that has another one. What was unreleased in CHANGELOG.md becomes this release."""
-    for name, old in said(root).items():
+    for name, old in read_versions(root).items():
         if old == version:
             continue
-        before, behind = SAID[name]
+        before, behind = VERSION_PATTERNS[name]
         path = root / name
         text = path.read_text(encoding="utf-8")
         if name == "CHANGELOG.md":
@@ -104,11 +104,11 @@ def main(argv: Sequence[str] | None = None) -> int:
             parser.error(f"{version} is no version such as 1.2.3")
         if _is_tagged(version):
             return _refuse(f"v{version} is released already")
-        say(version, datetime.now(UTC).date().isoformat())
+        write_version(version, datetime.now(UTC).date().isoformat())
         # What is kept names the program by the installed package: the script has that installed anew, and goes on with the files as they are.
         sys.stdout.flush()
         os.execv(SCRIPT, [str(SCRIPT)])
-    found = said()
+    found = read_versions()
     if len(set(found.values())) > 1:
         listed = ", ".join(f"{name} says {each or 'nothing'}" for name, each in found.items())
         return _refuse(f"{listed}: name the version that is meant, and they will agree")

@@ -2,7 +2,7 @@
 
 What an operator does is done in the order of docs/operating/upgrade.md: hold the version, give one member after the other the new program, and let
 the version rise. In between the leader is killed, and members go back to the old program. People use the client library alone. None of their
-calls may fail, and their history must be linearizable (`scripts.tools.chaos.judge`).
+calls may fail, and their history must be linearizable (`scripts.tools.chaos.checker`).
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from pathlib import Path
 import aiohttp
 
 from deskraft.client._async_client import Client
-from scripts.tools.chaos import judge
+from scripts.tools.chaos import checker
 from scripts.tools.chaos.clients import LibraryPerson
 from scripts.tools.chaos.people import SPACE_RULES, Call, Diary, Storm
 from scripts.tools.cluster.cluster import (
@@ -120,7 +120,7 @@ class Drill:
         await self.admin.hold_upgrades(False)
 
         async def risen() -> bool:
-            return {said.version for said in (await self.cluster.statuses()).values()} == {newest}
+            return {response.version for response in (await self.cluster.statuses()).values()} == {newest}
 
         await self.cluster.wait_until(risen, RISE_SECONDS, f"the cluster does not run version {newest}")
         self.steps.append(Step(f"the cluster runs version {newest}", began, time.monotonic()))
@@ -150,7 +150,7 @@ class Outcome:
     steps: list[Step]
     calls: list[Call]
     rise: str
-    verdict: judge.Verdict
+    verdict: checker.Verdict
 
     @property
     def failed(self) -> Counter[str]:
@@ -211,10 +211,10 @@ async def run(plan: Plan, folder: Path, wheel: Path) -> Outcome:
             await person.close()
         calls = [call for call in storm.diary.calls if call.began >= began]
         await cluster.wait_until_equal()
-        wrong = await judge.last_lists(cluster, storm, session)
-        wrong += (await judge.keys_again(cluster, storm, session, random.Random(plan.seed)))[0]
+        wrong = await checker.last_lists(cluster, storm, session)
+        wrong += (await checker.keys_again(cluster, storm, session, random.Random(plan.seed)))[0]
         cluster.assert_no_traceback()
-    verdict = judge.judge_history(storm.diary.operations)
+    verdict = checker.check_client_history(storm.diary.operations)
     verdict.violations += [*storm.diary.strange, *wrong]
     return Outcome(drill.steps, calls, rise, verdict)
 

@@ -53,7 +53,7 @@ async def _use_a_node(made: Path, folder: Path) -> tuple[str, tuple[str, str]]:
         key = RecoveryKey.generate()
         (folder / kept.RECOVERY_KEY).write_text(key.text + "\n", encoding="utf-8")
         head, frozen = member.backup()
-        (folder / kept.BACKUP).write_bytes(b"".join(backup.pieces(head, frozen, [key.backup_key])))
+        (folder / kept.BACKUP).write_bytes(b"".join(backup.chunks(head, frozen, [key.backup_key])))
         return member.state.checksum().hex(), (frozen.digest.hex(), frozen.checksum().hex())
 
 

@@ -43,7 +43,7 @@ def record() -> Conversation:
     """A cluster is born, people register through each member, one reads, and leadership changes."""
     table = Table()
     introductions = {node_id: table.core(node_id).introduction() for node_id in table.ids}
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     for number, node_id in enumerate(table.ids):
         assert table.execute(node_id, 100 + number, register(f"user{number}")).ok
     table.core(FOLLOWER).read(1)
@@ -90,7 +90,7 @@ def heard(link: Link) -> list[m.Message]:
     return [m.decode(payload) for payload in payloads]
 
 
-def say_again(conversation: Conversation) -> tuple[int, bytes, list[m.Message]]:
+def replay(conversation: Conversation) -> tuple[int, bytes, list[m.Message]]:
     """A follower of this program receives all of it: where it stands in the end, and what it has sent."""
     table = Table(version=conversation.version)
     for node_id, node in table.nodes.items():

@@ -21,7 +21,7 @@ from msgspec import Struct
 from deskraft.api.app import SERVICES, build_app
 from deskraft.api.auth.password_hashing import Cost
 from deskraft.api.core.aiohttp_server import ApiRunner
-from deskraft.api.server.bootstrap import give_birth
+from deskraft.api.server.bootstrap import bootstrap_cluster
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.member import Member
@@ -72,7 +72,7 @@ async def running_node(folder: Path) -> AsyncIterator[tuple[str, Member]]:
         address = config.nodes["n1"]
         await web.TCPSite(runner, address.api_host, address.api_port).start()
         assert config.bootstrap is not None
-        await give_birth(member, config.bootstrap, app[SERVICES].passwords, ADMIN_PASSWORD)
+        await bootstrap_cluster(member, config.bootstrap, app[SERVICES].passwords, ADMIN_PASSWORD)
         member.leader_tasks_due.set()
         while member.state.version < member.state.versions[-1]:  # as `/readyz` waits
             await member.wait_until_applied(member.applied_index + 1, RAISED_SECONDS)
@@ -90,7 +90,7 @@ async def record(url: str) -> Session:
         for step in (*takewhile(lambda step: not step.stop, SCENARIO), *STEPS):
             path, headers, body = request_of(step, known)
             headers.pop("Deskraft-Min-Index", None)  # another run has other indexes
-            received, exchange = await _ask(client, url, step.method, path, headers, body)
+            received, exchange = await _request(client, url, step.method, path, headers, body)
             assert exchange.status == step.expect, (
                 f"{step.method} {path}: {exchange.status} {exchange.answer}"
             )
@@ -108,7 +108,7 @@ async def play(session: Session, url: str) -> list[str]:
             headers = {name: _renamed(value, known) for name, value in before.headers.items()}
             body = None if before.body is None else _renamed(before.body, known)
             path = _renamed(before.path, known)
-            _, now = await _ask(client, url, before.method, path, headers, body)
+            _, now = await _request(client, url, before.method, path, headers, body)
             known.update(_pairs([before.told, before.answer], [now.told, now.answer]))
             where = f"{before.method} {before.path.partition('?')[0]}"
             if now.status != before.status:
@@ -118,14 +118,16 @@ async def play(session: Session, url: str) -> list[str]:
     return missed
 
 
-async def _ask(
+async def _request(
     client: aiohttp.ClientSession, url: str, method: str, path: str, headers: dict[str, str], body: str | None
 ) -> tuple[Any, Exchange]:
     async with client.request(method, url + path, data=body, headers=headers) as answer:
         text = await answer.text()
         parsed = json.loads(text) if "json" in answer.headers.get("Content-Type", "") else None
-        told = {name: answer.headers[name].partition(";")[0] for name in REMEMBERED if name in answer.headers}
-        return answer.headers, Exchange(method, path, headers, body, answer.status, told, parsed)
+        result = {
+            name: answer.headers[name].partition(";")[0] for name in REMEMBERED if name in answer.headers
+        }
+        return answer.headers, Exchange(method, path, headers, body, answer.status, result, parsed)
 
 
 def _renamed(text: str, known: dict[str, str]) -> str:

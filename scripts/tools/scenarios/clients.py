@@ -11,7 +11,7 @@ from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command, Envelope, encode_envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
-from scripts.tools.model.builders import DAY_MS, HOUR, MONTH_MS, NOW_MS, OPEN_CELL, TODAY, birth
+from scripts.tools.model.builders import DAY_MS, HOUR, MONTH_MS, NOW_MS, OPEN_CELL, TODAY, bootstrap_command
 from scripts.tools.scenarios import words
 from scripts.tools.scenarios.scenario import STEPS, Play, ScenarioError
 from scripts.tools.scenarios.steps import RUN_SECONDS, run_until
@@ -33,7 +33,7 @@ def running_cluster(play: Play, count: int, leader: str) -> None:
     world.found(count)
     run_until(play, f"{leader} leads")
     run_until(play, "all agree")
-    commands: list[tuple[str, Command]] = [("x", birth())]
+    commands: list[tuple[str, Command]] = [("x", bootstrap_command())]
     for person in ("ann", "bob"):
         commands.append((f"login:{person}", RegisterUser(person, person, person, f"hash-{person}")))
         commands.append(

@@ -27,10 +27,10 @@ def votes_without_voters(core: Core) -> None:
 def votes_forgotten(core: Core) -> None:
     """Term and vote are not written down."""
 
-    def forget(term: int, vote: str | None) -> None:
+    def purge(term: int, vote: str | None) -> None:
         core.journal.term, core.journal.vote = term, vote
 
-    core.journal.setCurrentTerm = forget  # type: ignore[method-assign,assignment]
+    core.journal.setCurrentTerm = purge  # type: ignore[method-assign,assignment]
 
 
 def acknowledgements_without_terms(core: Core) -> None:
@@ -109,23 +109,23 @@ def in_sight_after_stepping_down(core: Core) -> None:
 def reads_without_proof(core: Core) -> None:
     """F8: whoever believes that it leads answers from what it has."""
 
-    def ask(on_index: Callable[[int], None], _own_term_applied: bool, _now: float) -> None:
+    def request(on_index: Callable[[int], None], _own_term_applied: bool, _now: float) -> None:
         on_index(core.guard.commit_index if core.guard.leading else -1)
 
-    core.leader_reads.ask = ask  # type: ignore[method-assign,assignment]
+    core.leader_reads.request = request  # type: ignore[method-assign,assignment]
 
 
 def reads_join_the_round_under_way(core: Core) -> None:
     """F8: a read that comes late gets the index that was noted before it came."""
-    reads, guarded = core.leader_reads, core.leader_reads.ask
+    reads, guarded = core.leader_reads, core.leader_reads.request
 
-    def ask(on_index: Callable[[int], None], own_term_applied: bool, now: float) -> None:
+    def request(on_index: Callable[[int], None], own_term_applied: bool, now: float) -> None:
         if reads._under_way:
             reads._under_way[-1].readers.append(on_index)
         else:
             guarded(on_index, own_term_applied, now)
 
-    reads.ask = ask  # type: ignore[method-assign]
+    reads.request = request  # type: ignore[method-assign]
 
 
 def any_question_is_a_majority(core: Core) -> None:
@@ -166,7 +166,7 @@ def broken_links_unnoticed(core: Core) -> None:
 
 def digests_not_compared(core: Core) -> None:
     """Nobody asks whether the states are equal."""
-    core.digests.said = lambda member_id, index, digest: None  # type: ignore[method-assign]
+    core.digests.record = lambda member_id, index, digest: None  # type: ignore[method-assign]
 
 
 def outliers_lead(core: Core) -> None:
@@ -193,11 +193,11 @@ def leaders_remove_themselves(core: Core) -> None:
     """A leader proposes its own removal instead of handing over."""
     propose = core.changes._propose
 
-    def ask(change: Change, on_answer: Callable[[str, str, int], None], now: float) -> None:
+    def request(change: Change, on_answer: Callable[[str, str, int], None], now: float) -> None:
         propose(changed(core.journal.membership.configuration, change))
         core.changes._wait(core.journal.membership.index, on_answer)
 
-    core.changes.ask = ask  # type: ignore[method-assign]
+    core.changes.request = request  # type: ignore[method-assign]
 
 
 CONTROLS: list[tuple[str, Tamper]] = [

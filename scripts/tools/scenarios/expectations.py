@@ -13,7 +13,7 @@ from scripts.tools.scenarios.scenario import EXPECTATIONS, Play, Verdict
 _sentence = EXPECTATIONS.sentence
 
 
-def _standing(core: Core) -> str:
+def _describe_status(core: Core) -> str:
     if core.guard.leading:
         return f"{core.node_id} leads term {core.guard.term}"
     return f"{core.node_id} is a {core.role} in term {core.guard.term}, leader: {core.leader_id or 'unknown'}"
@@ -22,38 +22,38 @@ def _standing(core: Core) -> str:
 @_sentence("{member} leads[ term {term:number}]")
 def leads(play: Play, member: str, term: int | None) -> Verdict:
     core = play.world.core(member)
-    return Verdict(core.guard.leading and term in (None, core.guard.term), _standing(core))
+    return Verdict(core.guard.leading and term in (None, core.guard.term), _describe_status(core))
 
 
 @_sentence("{member} does not lead")
 def does_not_lead(play: Play, member: str) -> Verdict:
     core = play.world.core(member)
-    return Verdict(not core.guard.leading, _standing(core))
+    return Verdict(not core.guard.leading, _describe_status(core))
 
 
 @_sentence("nobody leads")
 def nobody_leads(play: Play) -> Verdict:
     cores = play.world.cores()
-    return Verdict(not any(core.guard.leading for core in cores), "; ".join(map(_standing, cores)))
+    return Verdict(not any(core.guard.leading for core in cores), "; ".join(map(_describe_status, cores)))
 
 
 @_sentence("somebody leads")
 def somebody_leads(play: Play) -> Verdict:
     cores = play.world.cores()
-    return Verdict(any(core.guard.leading for core in cores), "; ".join(map(_standing, cores)))
+    return Verdict(any(core.guard.leading for core in cores), "; ".join(map(_describe_status, cores)))
 
 
 @_sentence("{followers:members} follows/follow {leader:member}")
 def follow(play: Play, followers: Sequence[str], leader: str) -> Verdict:
     cores = [play.world.core(node_id) for node_id in followers]
     holds = all(not core.guard.leading and core.leader_id == leader for core in cores)
-    return Verdict(holds, "; ".join(map(_standing, cores)))
+    return Verdict(holds, "; ".join(map(_describe_status, cores)))
 
 
 @_sentence("term {term:number} on {members}")
 def in_term(play: Play, term: int, members: Sequence[str]) -> Verdict:
     cores = [play.world.core(node_id) for node_id in members]
-    return Verdict(all(core.guard.term == term for core in cores), "; ".join(map(_standing, cores)))
+    return Verdict(all(core.guard.term == term for core in cores), "; ".join(map(_describe_status, cores)))
 
 
 @_sentence("all agree")
@@ -222,7 +222,7 @@ def read_waits(play: Play, read: str) -> Verdict:
 
 
 @_sentence("{read} is answered")
-def read_answered(play: Play, read: str) -> Verdict:
+def read_completed(play: Play, read: str) -> Verdict:
     return Verdict(play.reads[read] in play.world.reads, f"{read} {_seen(play, read)}")
 
 
@@ -259,7 +259,7 @@ def needs_snapshot(play: Play, member: str, leader: str) -> Verdict:
 
 
 @_sentence("{member} asks for the snapshot from byte {offset:number} on")
-def asks_from(play: Play, member: str, offset: int) -> Verdict:
+def requests_from(play: Play, member: str, offset: int) -> Verdict:
     """Held back or on the way."""
     asked = [
         message.offset_bytes

@@ -13,7 +13,7 @@ _step, _expectation = STEPS.sentence, EXPECTATIONS.sentence
 
 
 @_step("{member} is asked to {kind:change} {who:member} as {operation}")
-def ask_change(play: Play, member: str, kind: str, who: str, operation: str) -> None:
+def request_change(play: Play, member: str, kind: str, who: str, operation: str) -> None:
     """Requests one membership change, without retries."""
     if operation in play.operations:
         raise ScenarioError(f"there is a {operation} already")
@@ -101,10 +101,11 @@ def is_learner(play: Play, member: str) -> Verdict:
 
 
 @_expectation("{members} is/are founded")
-def founded(play: Play, members: Sequence[str]) -> Verdict:
+def bootstrapped(play: Play, members: Sequence[str]) -> Verdict:
     """The founding configuration is committed and carried out."""
     named = {
-        node_id: play.world.core(node_id).applied_membership.configuration.founded for node_id in members
+        node_id: play.world.core(node_id).applied_membership.configuration.has_cluster_id
+        for node_id in members
     }
     return Verdict(
         all(named.values()),

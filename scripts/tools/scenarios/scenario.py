@@ -121,7 +121,7 @@ class Language:
 
         return add
 
-    def say(self, play: Play, text: str) -> Any:
+    def execute(self, play: Play, text: str) -> Any:
         """Carry out a sentence. Raises ScenarioError when there is none like it."""
         for one in self.sentences:
             if match := one.pattern.fullmatch(text):
@@ -150,7 +150,7 @@ class Play:
         self.submitted = 0
 
     def expect(self, text: str) -> Verdict:
-        verdict: Verdict = EXPECTATIONS.say(self, text)
+        verdict: Verdict = EXPECTATIONS.execute(self, text)
         return verdict
 
     def report(self) -> str:
@@ -222,7 +222,7 @@ class Scenario:
                 return [line, *self._table(play, place, table, update)]
             if text.startswith("expect "):
                 return [self._expectation(play, place, text.removeprefix("expect "), update)]
-            STEPS.say(play, text)
+            STEPS.execute(play, text)
         except ScenarioError as error:
             raise ScenarioError(
                 str(error) if str(error).startswith(place) else f"{place}\n{error}{play.report()}"

@@ -266,6 +266,6 @@ def snapshot(play: Play, member: str) -> None:
 
 
 @_sentence("snapshots travel in pieces of {size:number} bytes")
-def piece_size(play: Play, size: int) -> None:
+def chunk_size(play: Play, size: int) -> None:
     """The default is 256 KiB."""
     play.world.patch(snapshot_transfer, "CHUNK_BYTES", size)

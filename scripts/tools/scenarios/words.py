@@ -72,7 +72,7 @@ def members(configuration: Configuration) -> str:
     """Voters, then learners with a plus; a question mark where no disk is known yet."""
     members = sorted(configuration.members, key=lambda member: not member.voter)
     return " ".join(
-        f"{'' if member.voter else '+'}{member.id}{'' if member.incarnation or not configuration.founded else '?'}"
+        f"{'' if member.voter else '+'}{member.id}{'' if member.incarnation or not configuration.has_cluster_id else '?'}"
         for member in members
     )
 

@@ -62,7 +62,7 @@ class Receiver:
                 await self.changed.wait()
 
 
-def answering(status: int, **headers: str) -> Behaviour:
+def responding(status: int, **headers: str) -> Behaviour:
     """Always this."""
 
     async def behave(_: web.Request) -> web.StreamResponse:

@@ -1,6 +1,6 @@
 """In some worlds bookings settle within seconds and segments hold a few rows: the archive is written, fetched and redacted all the time.
 
-Time does not reach the end of a booking here, so only cancelled ones settle. Clients and judges read across the seam from a member's own
+Time does not reach the end of a booking here, so only cancelled ones settle. Clients and checks read across the seam from a member's own
 files and pending rows; the SQLite index is not simulated. Members die at the archive's failpoints, and lose or spoil its files.
 """
 
@@ -18,7 +18,7 @@ from deskraft.node.archive import segments
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import EraseAccount
-from deskraft.statemachine.archive.answers import answer_to
+from deskraft.statemachine.archive.results import archived_result
 from deskraft.statemachine.archive.rows import ArchiveView, Row, booking_of
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking, DayGrid
 from deskraft.statemachine.booking.front_desk.model import BookFor
@@ -30,7 +30,7 @@ from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import archive_points
-from scripts.tools.simulator.workloads.clients import BIRTH_AT, FIRST_DAY, Operation
+from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, FIRST_DAY, Operation
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
@@ -54,7 +54,7 @@ class Archives:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._dice: random.Random = stream(world.seed, "archive")
+        self._rng: random.Random = stream(world.seed, "archive")
         self._harmed: set[int] = set()  # segments; each on one member only
         self._warned_at: dict[str, float] = {}  # by the damage
         self._read: dict[tuple[object, ...], dict[str, Booking]] = {}
@@ -63,8 +63,8 @@ class Archives:
         """In the worlds that have an archive."""
         world = self._world
         if world.settings.archives and world.settings.faults:
-            world.at(self._dice.expovariate(1 / STRIKE_SECONDS), self._strike)
-            world.at(BIRTH_AT + 1, lambda: self._visit(self._leavers()))
+            world.at(self._rng.expovariate(1 / STRIKE_SECONDS), self._strike)
+            world.at(BOOTSTRAP_AT + 1, lambda: self._visit(self._leavers()))
 
     def _leavers(self) -> Iterator[tuple[Command, str, float]]:
         """People who book a day that nobody reads, cancel, and erase their account: each command, its user, and the pause behind it."""
@@ -74,7 +74,7 @@ class Archives:
             yield OpenSession(f"s-{user}", user, "hash", "", 10**10), "", 0.0
             grid = DayGrid(self._world.clients.revision() or "", 12, ((cell, 1),))
             yield BookFor("", "", "a note", BookSeat(user, "hq", "A0", cell, 1, grid)), user, 0.0
-            yield CancelBooking(user), user, self._dice.uniform(1.0, 8.0)
+            yield CancelBooking(user), user, self._rng.uniform(1.0, 8.0)
             yield EraseAccount("hash"), user, 2.0
 
     def _visit(self, steps: Iterator[tuple[Command, str, float]]) -> None:
@@ -92,12 +92,12 @@ class Archives:
             )
 
     def _strike(self) -> None:
-        world, dice = self._world, self._dice
+        world, rng = self._world, self._rng
         if world.calm:
             return
-        world.at(dice.expovariate(1 / STRIKE_SECONDS), self._strike)
-        if dice.random() < 0.6:
-            world.failpoints.arm(dice.choice(archive_points()))
+        world.at(rng.expovariate(1 / STRIKE_SECONDS), self._strike)
+        if rng.random() < 0.6:
+            world.failpoints.arm(rng.choice(archive_points()))
             return
         # Only what all have, where no disk will be the last one.
         full = min(
@@ -108,12 +108,12 @@ class Archives:
         if full <= 0 or world.settings.few_voters or world.settings.loses_disks:
             return
         segment, victim = (
-            dice.randrange(full),
-            dice.choice([node for node in world.nodes.values() if node.alive]),
+            rng.randrange(full),
+            rng.choice([node for node in world.nodes.values() if node.alive]),
         )
         if segment not in self._harmed:
             self._harmed.add(segment)
-            world.note(f"{victim.node_id}: {victim.disk.harm(segments.name_of(segment), dice)}")
+            world.note(f"{victim.node_id}: {victim.disk.harm(segments.name_of(segment), rng)}")
 
     def has_cause(self, alarm: str) -> bool:
         """Whether an injected fault explains the alarm."""
@@ -169,10 +169,10 @@ class Archives:
         booking = self.bookings(state).get(command.booking_id)
         if booking is None:
             return replace(outcome, code="booking-not-found")
-        code = answer_to(command, booking, state.now_ms, is_staff=False)
+        code = archived_result(command, booking, state.now_ms, is_staff=False)
         return replace(outcome, code=code, result=booking if code == "ok" else None)
 
-    def judge(self, node: SimNode) -> None:
+    def check(self, node: SimNode) -> None:
         """In the end: every row is there, known damage is repaired, and no file names somebody whom the disk is said to have forgotten."""
         assert node.pipeline is not None
         state = node.pipeline.core.state
@@ -184,7 +184,7 @@ class Archives:
                 f"{node.node_id} has not repaired its archive: {node.pipeline.archive.damaged}"
             )
         self.bookings(state)
-        view, through_ms = state.archive.view(), node.pipeline.forgetting.through_ms
+        view, through_ms = state.archive.view(), node.pipeline.erasure_tracker.through_ms
         forgotten = {
             each for each in state.archive.erased if state.accounts.users[each].created_at_ms <= through_ms
         }

@@ -149,7 +149,7 @@ def _workers(number: int) -> Iterator[Pool]:
         yield pool
 
 
-def _say(text: str) -> None:
+def _log_progress(text: str) -> None:
     print(text, flush=True)
 
 
@@ -161,7 +161,7 @@ class Campaign:
         self._record = record
         self._version = records.code_version()
         self._began = time.monotonic()
-        self._saved_at = self._said_at = self._began
+        self._saved_at = self._reported_at = self._began
         self.total = records.Record()  # of this call alone
         self.failed: list[Result] = []
 
@@ -173,16 +173,16 @@ class Campaign:
             self._record.add(result, nodes, self._version)
         if result.violation:
             self.failed.append(result)
-            _say(f"VIOLATION seed {result.job.seed}, {result.job.members} nodes: {result.violation}")
+            _log_progress(f"VIOLATION seed {result.job.seed}, {result.job.members} nodes: {result.violation}")
         now = time.monotonic()
         done = self.total.count
         if now - self._saved_at > SAVE_SECONDS or done == jobs:
             self.save()
             self._saved_at = now
-        if now - self._said_at > PROGRESS_SECONDS or done == jobs:
-            self._said_at = now
+        if now - self._reported_at > PROGRESS_SECONDS or done == jobs:
+            self._reported_at = now
             left = (now - self._began) / done * (jobs - done)
-            _say(
+            _log_progress(
                 f"  {done}/{jobs} seeds, {self.total.simulated_hours:.2f} simulated hours, "
                 f"{len(self.failed)} violations, {int(left) // 60}:{int(left) % 60:02d} left"
             )
@@ -202,18 +202,20 @@ class Campaign:
                 if smallest.job.only != result.job.only:
                     self._report_violation(smallest)
         if len(self.failed) > MAX_REPORTED:
-            _say(f"\n{len(self.failed) - MAX_REPORTED} more violations are not shown; run their seeds alone")
+            _log_progress(
+                f"\n{len(self.failed) - MAX_REPORTED} more violations are not shown; run their seeds alone"
+            )
 
     def _report_violation(self, result: Result) -> None:
         directory, lines = write_report(result, self._arguments.report)
-        _say(
+        _log_progress(
             f"\nseed {result.job.seed}, {result.job.members} nodes, at {result.simulated_seconds:.3f} s: {result.violation}"
         )
         if result.detail:
-            _say(result.detail)
-        _say("\n".join(lines))
-        _say(f"report and picture: {directory}")
-        _say(f"again: {result.job.command}")
+            _log_progress(result.detail)
+        _log_progress("\n".join(lines))
+        _log_progress(f"report and picture: {directory}")
+        _log_progress(f"again: {result.job.command}")
 
     def _minimised(self, result: Result, pool: Pool) -> Result:
         settings = result.job.settings()
@@ -224,19 +226,19 @@ class Campaign:
             if fault.at <= result.simulated_seconds
             and (settings.only is None or fault.number in settings.only)
         ]
-        _say("")
+        _log_progress("")
         minimiser = Minimiser(
             result,
             lambda jobs: pool.imap(run_job, jobs),
             self._arguments.jobs,
-            lambda text: _say(f"  minimise: {text}"),
+            lambda text: _log_progress(f"  minimise: {text}"),
         )
         smallest = minimiser.minimise([fault.number for fault in before])
         needed = smallest.job.only
-        _say(f"  minimised in {minimiser.runs} runs to this plan:")
+        _log_progress(f"  minimised in {minimiser.runs} runs to this plan:")
         for fault in plan:
             if needed is None or fault.number in needed:
-                _say(f"  {fault.at:9.4f}  {fault}")
+                _log_progress(f"  {fault.at:9.4f}  {fault}")
         return smallest
 
     def verdict(self, prefix: str) -> str:
@@ -249,14 +251,14 @@ class Campaign:
         )
 
 
-def _trace(job: Job, directory: Path, say: Callable[[str], None]) -> None:
+def _trace(job: Job, directory: Path, log_progress: Callable[[str], None]) -> None:
     """One run in words and as a picture."""
     _, lines, picture = describe(job)
     directory.mkdir(parents=True, exist_ok=True)
     target = directory / f"seed-{job.seed}-nodes-{job.members}.svg"
     target.write_text(picture, encoding="utf-8")
-    say("\n".join(lines))
-    say(f"picture: {target}")
+    log_progress("\n".join(lines))
+    log_progress(f"picture: {target}")
 
 
 def main(argv: list[str] | None = None) -> int:
@@ -270,12 +272,12 @@ def main(argv: list[str] | None = None) -> int:
     jobs = _jobs(arguments, record)
     campaign = Campaign(arguments, record)
     if jobs:
-        _say(
+        _log_progress(
             f"{len(jobs)} seeds from {jobs[0].seed}, {arguments.minutes:g} simulated minutes each, "
             f"{min(arguments.jobs, len(jobs))} processes"
         )
     if arguments.trace and jobs:
-        _trace(jobs[0], arguments.report, _say)
+        _trace(jobs[0], arguments.report, _log_progress)
     try:
         with _workers(
             arguments.jobs if arguments.minimise else min(arguments.jobs, max(1, len(jobs)))
@@ -285,20 +287,20 @@ def main(argv: list[str] | None = None) -> int:
             campaign.report(pool)
     except KeyboardInterrupt:
         campaign.save()
-        _say(
+        _log_progress(
             campaign.verdict(
                 "FAILED, and stopped before the end" if campaign.failed else "STOPPED before the end"
             )
         )
         return INTERRUPTED
     if arguments.record is not None:
-        _say(
+        _log_progress(
             f"{arguments.record}: {record.count} seeds, {record.simulated_hours:.2f} simulated hours, "
             f"{sum(record.faults.values())} faults, {len(record.violations)} violations, {records.failpoints_struck(record)}"
         )
         if record.failpoints_never_struck:
-            _say(f"failpoints never struck: {', '.join(record.failpoints_never_struck)}")
-    _say(campaign.verdict("FAILED" if campaign.failed else "OK"))
+            _log_progress(f"failpoints never struck: {', '.join(record.failpoints_never_struck)}")
+    _log_progress(campaign.verdict("FAILED" if campaign.failed else "OK"))
     return 1 if campaign.failed else 0
 
 

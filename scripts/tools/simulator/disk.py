@@ -24,8 +24,8 @@ from types import FrameType
 from deskraft.node.storage.wal import SECTOR_BYTES
 from scripts.tools.simulator.nemesis.failpoints import Failpoints
 
-FETCHED_PIECES = "snapshot_files.SnapshotReceiver.write:write"
-ROOMY_BYTES = 1 << 40
+FETCHED_CHUNKS = "snapshot_files.SnapshotReceiver.write:write"
+LARGE_DISK_BYTES = 1 << 40
 PAGE_BYTES = 4096
 PROCESS_ONLY = 0.25  # share of crashes in which the machine, and so the page cache, goes on living
 PROCESS_ONLY_AFTER_FAILURE = 0.75  # a member ends itself when a sync has failed
@@ -68,17 +68,17 @@ class SimFile:
 
     def _write(self, data: bytes, offset: int, phase: str) -> None:
         disk, content = self._disk, self._content
-        needs_room = not disk.overwrites or offset + len(data) > len(content.cache)
+        needs_space = not disk.overwrites or offset + len(data) > len(content.cache)
         if phase == "torn":
             content.tear(bytes(data), offset, disk.rng)
             disk.die(phase)
-        if data and (phase == "short" or (disk.full and needs_room)):
+        if data and (phase == "short" or (disk.full and needs_space)):
             # The kernel hands over whole blocks: what was written ends at the boundary of a sector.
             written = disk.rng.randrange(len(data))
             written = max(0, (offset + written) // SECTOR_BYTES * SECTOR_BYTES - offset)
             content.write(bytes(data[:written]), offset)
             raise OSError(errno.ENOSPC, "No space left on device", "simulated")
-        disk.touch("write", len(data) if needs_room else 0)
+        disk.touch("write", len(data) if needs_space else 0)
         content.write(bytes(data), offset)
 
     def sync(self) -> None:
@@ -143,9 +143,9 @@ class _Content:
 
     def tear(self, data: bytes, offset: int, rng: random.Random) -> None:
         """Some sectors of this write, not all, reach the medium itself."""
-        pieces = _sectors(offset, len(data))
-        lost = rng.randrange(len(pieces)) if pieces else 0
-        for number, (start, stop) in enumerate(pieces):
+        chunks = _sectors(offset, len(data))
+        lost = rng.randrange(len(chunks)) if chunks else 0
+        for number, (start, stop) in enumerate(chunks):
             if number != lost and rng.random() < 0.5:
                 self._put(memoryview(data)[start - offset : stop - offset], start)
                 self.durable_bytes = max(self.durable_bytes, stop)
@@ -208,12 +208,12 @@ class SimDisk:
         self.crash_in: int | None = None  # die at the n-th system call from now; below zero: dead
         self.full = False
         self.overwrites = False  # a full disk still takes what needs no new blocks
-        self.free_for_now_bytes = ROOMY_BYTES
+        self.free_for_now_bytes = LARGE_DISK_BYTES
         self.reported_low = False  # when somebody last asked, there was little left
         self.failing = False  # syncs return EIO
         self.unreadable = False  # the next read returns EIO
         self.misreading = False  # the next read returns a flipped bit
-        self.spoiling = False  # a bit of the next piece of a fetched snapshot flips before it is written
+        self.spoiling = False  # a bit of the next chunk of a fetched snapshot flips before it is written
         self.spoiled = 0  # how often that happened since the last crash
 
     # Where faults strike.
@@ -231,8 +231,8 @@ class SimDisk:
         return phase
 
     def spoil(self, data: bytes, frame: FrameType) -> bytes:
-        """Flip a bit, if this is a piece of a snapshot that is being fetched."""
-        if not data or self.failpoints.site("write", frame).name != FETCHED_PIECES:
+        """Flip a bit, if this is a chunk of a snapshot that is being fetched."""
+        if not data or self.failpoints.site("write", frame).name != FETCHED_CHUNKS:
             return data
         self.spoiling = False
         self.spoiled += 1
@@ -271,7 +271,7 @@ class SimDisk:
 
     def free_bytes(self) -> int:
         free_bytes = 0 if self.full else self.free_for_now_bytes
-        self.reported_low = free_bytes < ROOMY_BYTES
+        self.reported_low = free_bytes < LARGE_DISK_BYTES
         return free_bytes
 
     def read(self, name: str, offset_bytes: int = 0, size_bytes: int = -1) -> bytes:
@@ -386,16 +386,16 @@ class SimDisk:
         return f"without {name}"
 
     def peek(self, name: str) -> bytes:
-        """A file as a judge reads it, past all faults; empty when there is none."""
+        """A file as a checker reads it, past all faults; empty when there is none."""
         return bytes(self._files[name].cache) if name in self._files else b""
 
-    def harm(self, name: str, dice: random.Random) -> str:
+    def harm(self, name: str, rng: random.Random) -> str:
         """Lose a file, or flip a bit in it; says which."""
-        if dice.random() < 0.5:
+        if rng.random() < 0.5:
             self._change({name: None})
             return f"{name} is lost"
         content = self._files[name].cache
-        content[dice.randrange(len(content))] ^= 1 << dice.randrange(8)
+        content[rng.randrange(len(content))] ^= 1 << rng.randrange(8)
         return f"a bit of {name} flips"
 
     def image(self) -> dict[str, bytes]:

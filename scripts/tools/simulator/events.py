@@ -1,7 +1,7 @@
 """Virtual time: one event queue, and one random stream for each source of randomness.
 
 Nothing else in a simulation may know the time or draw lots, so a seed decides the whole run. Each source of chance has a stream of its own,
-seeded by its name: leaving out one fault does not move the dice of the disks, of the network or of the clients, which is what makes a plan of
+seeded by its name: leaving out one fault does not move the random draws of the disks, of the network or of the clients, which is what makes a plan of
 faults shrinkable (`minimise`).
 """
 

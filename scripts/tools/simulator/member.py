@@ -1,7 +1,7 @@
 """One simulated member: the shipped `node.pipeline` with virtual time, a lossy disk and a hostile network for its port.
 
 Simulated here are the process (it ticks, stands still, dies), the journal's thread (it carries out what the shipped `node.storage.group_commit` says,
-and each piece takes its time) and the thread for what blocks on the disk. What the process does is the shipped code, sequences and all; it dies
+and each chunk takes its time) and the thread for what blocks on the disk. What the process does is the shipped code, sequences and all; it dies
 between any two pieces of work, inside any call to the disk, and beside one that is under way, which may also be one that never returns.
 """
 
@@ -25,7 +25,7 @@ from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import Change, ConfigurationAt
 from deskraft.node.snapshot_transfer import SnapshotFetcher
-from deskraft.node.storage.group_commit import GROUP_BYTES, GroupCommit, Piece
+from deskraft.node.storage.group_commit import GROUP_BYTES, Chunk, GroupCommit
 from deskraft.node.storage.snapshot_files import SnapshotHead
 from deskraft.node.storage.wal import SEGMENT_BYTES
 from deskraft.statemachine.outcomes import Outcome
@@ -117,7 +117,7 @@ class SimNode(VirtualMember):
             self.stopped(str(error), error)
 
     def _start(self) -> None:
-        configuration = self.joined_by or initial_configuration(self.world.born_ids)
+        configuration = self.joined_by or initial_configuration(self.world.initial_ids)
         self.read_identity(configuration, f"{self.node_id}.{self.boots}")
         self.had_identity = True
         self.program = self.world.upgrades.program_of(self)
@@ -126,7 +126,7 @@ class SimNode(VirtualMember):
         group_bytes = GROUP_BYTES * self.world.settings.segment_bytes // SEGMENT_BYTES
         self._commits = GroupCommit(opened.log, self._synced, self._failed, self.world.clock, group_bytes)
         self._journal_busy = False
-        self._piece: Piece | None = None  # what the journal's thread is about
+        self._chunk: Chunk | None = None  # what the journal's thread is about
         self._completions: deque[Callable[[], None]] = deque()  # by threads, while the loop stood still
         self._under_way: list[Callable[[], object]] = []  # calls to the disk that have begun, on any thread
         self.results: dict[int, Callable[[Outcome | None, str], None]] = {}
@@ -237,11 +237,11 @@ class SimNode(VirtualMember):
     # The journal's thread.
 
     def _work_journal(self) -> None:
-        if self._journal_busy or (piece := self._commits.take()) is None:
+        if self._journal_busy or (chunk := self._commits.take()) is None:
             return
         self._journal_busy = True
-        self._piece = piece
-        self._call(piece, lambda report: report(), self._failed, self._journal_done)
+        self._chunk = chunk
+        self._call(chunk, lambda report: report(), self._failed, self._journal_done)
 
     def _journal_done(self) -> None:
         self._journal_busy = False
@@ -270,7 +270,7 @@ class SimNode(VirtualMember):
         delay = self.world.rng.uniform(0.05, 0.6) if slow else self.world.rng.uniform(0.0001, 0.003)
 
         def finish() -> None:
-            if self.hangs or (self.loses_calls and call is not self._piece):
+            if self.hangs or (self.loses_calls and call is not self._chunk):
                 self.stuck = True
                 return
             self._under_way.remove(call)
@@ -341,7 +341,7 @@ class SimNode(VirtualMember):
             # A wrong row that is handed on before it is found makes a wrong majority: see what `node.raft.consistency_check` cannot do.
             # Asked for as operators do: a leader that is always busy hands over only when it takes nothing new meanwhile.
             assert self.core is not None
-            self.core.changes.ask(Change("transfer", ""), lambda *_: None, self.world.clock())
+            self.core.changes.request(Change("transfer", ""), lambda *_: None, self.world.clock())
             return
         if self._late:
             self._later(self._late, partial(self.world.send, self.node_id, peer_id, payload))
@@ -437,7 +437,7 @@ class SimNode(VirtualMember):
                 self.stopped_because = message
                 self.world.note(f"{self.node_id} fail-stop: {message}")
                 if isinstance(cause, NoPlaceError):
-                    self.world.judge.no_place(self)
+                    self.world.checker.no_place(self)
                     self.no_place = True
                 self._die()
             case _:

@@ -2,7 +2,8 @@
 
 `ddmin` of Zeller and Hildebrandt ("Simplifying and Isolating Failure-Inducing Input", 2002): try halves and what is left without them, then
 quarters, and so on, and keep whatever still fails *in the same manner* (`runs.kind_of`). The result is 1-minimal: no single fault can be left out
-of it. Every source of chance has its own stream, so leaving out a fault moves nobody else's dice, though the course of things may of course differ.
+of it. Every source of chance has its own stream, so leaving out a fault moves nobody else's random draws, though the course of things may of
+course differ.
 """
 
 from __future__ import annotations
@@ -24,12 +25,12 @@ class Minimiser:
     """Shrinks the plan of one run that failed."""
 
     def __init__(
-        self, failed: Result, run_many: RunMany, side_by_side: int, say: Callable[[str], None]
+        self, failed: Result, run_many: RunMany, side_by_side: int, log_progress: Callable[[str], None]
     ) -> None:
         self._failed = failed
         self._run_many = run_many
         self._side_by_side = side_by_side
-        self._say = say
+        self._log = log_progress
         self._smallest = failed
         self.runs = 0
         self._known: set[frozenset[int]] = set()  # parts that do not fail
@@ -44,14 +45,14 @@ class Minimiser:
             for part, result in zip(some, results, strict=True):
                 if result.kind == self._failed.kind:
                     self._smallest = result
-                    self._say(f"{len(part)} faults are enough ({self.runs} runs): {_listed(part)}")
+                    self._log(f"{len(part)} faults are enough ({self.runs} runs): {_listed(part)}")
                     return part
                 self._known.add(frozenset(part))
         return None
 
     def minimise(self, numbers: list[int]) -> Result:
         """The result of the run with the fewest faults that was found; `job.only` names them."""
-        self._say(f"{len(numbers)} faults happened before the violation: leaving out what it does not need")
+        self._log(f"{len(numbers)} faults happened before the violation: leaving out what it does not need")
         if self._first_failing([[]]) is not None:
             return self._smallest
         granularity = 2
@@ -69,7 +70,7 @@ class Minimiser:
                 break
             else:
                 granularity = min(2 * granularity, len(kept))
-                self._say(f"{len(kept)} faults, in {granularity} parts ({self.runs} runs)")
+                self._log(f"{len(kept)} faults, in {granularity} parts ({self.runs} runs)")
         return self._smallest
 
 

@@ -156,7 +156,7 @@ class Network:
     def _party(self, node_id: str) -> Party:
         core = self._world.nodes[node_id].core
         assert core is not None
-        return Party("desks", node_id, _SECRET, core.introduction, core.judge)
+        return Party("desks", node_id, _SECRET, core.introduction, core.check_admission)
 
     def _dials(self, a: str, b: str) -> bool:
         core = self._world.nodes[a].core
@@ -168,7 +168,7 @@ class Network:
         assert core is not None
         for a, b in sorted(self.links):
             link = self.links[a, b]
-            if b == node_id and link.incoming is not None and core.judge(link.introduction).code:
+            if b == node_id and link.incoming is not None and core.check_admission(link.introduction).code:
                 link.incoming = None
                 core.peer_silent(a)
                 self.break_link(a, b)
@@ -193,7 +193,7 @@ class Network:
         if (core := self._world.nodes[b].core) is not None:
             core.peer_silent(a)
 
-    def break_as_chance_will(self, a: str, b: str) -> None:
+    def break_at_random(self, a: str, b: str) -> None:
         """A connection dies as connections do: with what is under way, or after it."""
         self.break_link(a, b, drained=self._rng.random() < LINGER_SHARE)
 
@@ -201,7 +201,7 @@ class Network:
         """A process ended: what it sent may still arrive; what was sent to it is lost."""
         for a, b in list(self.links):
             if a == node_id:
-                self.break_as_chance_will(a, b)
+                self.break_at_random(a, b)
             elif b == node_id:
                 self.links[a, b].incoming = None
                 self.break_link(a, b)
@@ -244,7 +244,7 @@ class Network:
         if world.recorder is not None:
             world.recorder.sent(a, b, payload)
         if now < link.cut_until and rng.random() < NOTICED_IN_CUT_SHARE:
-            self.break_as_chance_will(a, b)
+            self.break_at_random(a, b)
             return
         if link.incoming is not connection:
             # Nobody reads the other end any more, which the sender has not noticed.
@@ -328,13 +328,13 @@ class Network:
             self._receiver_loses(a, b)  # drained
 
     def _read(self, a: str, b: str, connection: Connection, data: bytes) -> bool:
-        """The receiver takes the bytes, of which one in WHOLE_FRAMES comes in two pieces; whether the connection is still there."""
+        """The receiver takes the bytes, of which one in WHOLE_FRAMES comes in two chunks; whether the connection is still there."""
         node, link = self._world.nodes[b], self.links[a, b]
         cut = self._rng.randrange(len(data) + 1)
-        pieces = (data,) if cut % WHOLE_FRAMES else (data[:cut], data[cut:])
+        chunks = (data,) if cut % WHOLE_FRAMES else (data[:cut], data[cut:])
         try:
-            for piece in pieces:
-                connection.listener.received(piece)
+            for chunk in chunks:
+                connection.listener.received(chunk)
                 for payload in connection.listener.frames():
                     if not connection.sent or payload != connection.sent.popleft():
                         raise ViolationError(f"{b} reads on a living link what {a} did not send next")

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from deskraft.node.delivery.cloudevents import story_of
+from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
 from deskraft.node.delivery.sink_scheduler import MAX_AHEAD, MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Result, Retry
@@ -76,7 +76,7 @@ class Sinks:
         self._tokens += 1
         return 10**9 + self._tokens
 
-    def ask(self, action: Deliver) -> tuple[float, Result]:
+    def request(self, action: Deliver) -> tuple[float, Result]:
         """A sink is asked: after so long it answers so."""
         sink_id, place = action.delivery.sink.id, action.flight.place
         mode = "well" if self._world.calm else self._modes[sink_id]
@@ -96,7 +96,7 @@ class Sinks:
         """What a leader sees: whom events were about when they happened."""
         for index, position, event in state.feed.after(self._noted, 10**9):
             self._noted = (index, position)
-            self._subjects[self._noted] = story_of(event).subject
+            self._subjects[self._noted] = to_public_event(event).subject
 
     def catching_up(self) -> bool:
         """Whether a sink has yet to hear of something, and some did hear of something since this was asked before."""
@@ -111,7 +111,7 @@ class Sinks:
         )
         return behind and self._last_count > before
 
-    def judge(self) -> None:
+    def check(self) -> None:
         """After the calm. Raises ViolationError."""
         if not self._world.settings.sinks:
             return
@@ -123,9 +123,9 @@ class Sinks:
         for kind in KINDS:
             if kind not in state.outbox.sinks:
                 raise ViolationError(f"the sink {kind} was never opened")
-            self._judge(state, kind)
+            self._check(state, kind)
 
-    def _judge(self, state: State, kind: str) -> None:
+    def _check(self, state: State, kind: str) -> None:
         heard: dict[EventPosition, Event] = {}
         for sink_id, place, event in self.heard:
             if sink_id == kind and not _same(heard.setdefault(place, event), event):
@@ -144,7 +144,7 @@ class Sinks:
         }
         sink = state.outbox.sinks[kind]
         # A majority of wrong clocks may have driven the time of the log ahead: it stands still until theirs get there, and pauses with it.
-        waits = {} if self._world.judge.log_time_promised else state.outbox.held[kind]
+        waits = {} if self._world.checker.log_time_promised else state.outbox.held[kind]
         held = state.outbox.held[kind].keys() - waits.keys()
         if sink.cursor != state.feed.last or held or state.outbox.dead_letters[kind] or sink.missed:
             raise ViolationError(
@@ -159,7 +159,7 @@ class Sinks:
         # `users/erased` is of several people, whose events had no order among them before. Those of each keep theirs.
         latest: dict[tuple[str, str], EventPosition] = {}
         for place, event in heard.items():
-            reported, subject = story_of(event).subject, self._subjects[place]
+            reported, subject = to_public_event(event).subject, self._subjects[place]
             if subject == f"users/{ERASED}":
                 continue  # nobody saw who it was
             if place < latest.get((reported, subject), (0, 0)):
@@ -172,7 +172,9 @@ class Sinks:
 def _same(one: Event, other: Event) -> bool:
     """But for whom it is about: an account that was erased meanwhile is taken out of what is kept."""
     return (
-        type(one) is type(other) and one.at_ms == other.at_ms and story_of(one).type == story_of(other).type
+        type(one) is type(other)
+        and one.at_ms == other.at_ms
+        and to_public_event(one).type == to_public_event(other).type
     )
 
 
@@ -229,7 +231,7 @@ class Desk:
         self._world.at(seconds, act)
 
     def _deliver(self, action: Deliver) -> None:
-        seconds, result = self._sinks.ask(action)
+        seconds, result = self._sinks.request(action)
         self._later(seconds, lambda: self.outbox.delivered(action.flight, result, self._world.now))
 
     def _execute(self, sink_id: str, command: Command) -> None:

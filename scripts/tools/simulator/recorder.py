@@ -63,7 +63,7 @@ class Recorder:
         """Before anything happens."""
         self._world = world
 
-    def _say(self, now: float, node_id: str, text: str) -> None:
+    def _log(self, now: float, node_id: str, text: str) -> None:
         self._lines.append((now, f"{node_id}  {text}"))
 
     def observe(self, node: SimNode) -> None:
@@ -74,21 +74,21 @@ class Recorder:
         role, term, commit = str(core.role), guard.term, guard.commit_index
         seen = self._seen.get(node_id)
         if seen is None or seen.role == DOWN:
-            self._say(
+            self._log(
                 now,
                 node_id,
                 f"starts (life {node.boots}) in term {term}, log {core.journal.first_index}..{core.journal.last_index}, applied {core.applied_index}",
             )
             seen = self._seen[node_id] = _Seen(node.boots, "", term, commit)
         elif seen.boots != node.boots:
-            self._say(now, node_id, f"has installed a snapshot, applied {core.applied_index}")
+            self._log(now, node_id, f"has installed a snapshot, applied {core.applied_index}")
             seen.boots, seen.commit = node.boots, commit
         if (role, term) != (seen.role, seen.term):
             leader = core.leader_id or "nobody yet"
             what = {"leader": "LEADS", "candidate": "stands for election in"}.get(
                 role, f"follows {leader} in"
             )
-            self._say(now, node_id, f"{what} term {term}")
+            self._log(now, node_id, f"{what} term {term}")
             self.spans.setdefault(node_id, []).append(Span(now, role, term))
             seen.role, seen.term, seen.commit_line = role, term, -1
         if commit > seen.commit:
@@ -100,13 +100,13 @@ class Recorder:
             self._lines[seen.commit_line] = (began, f"{node_id}  commits {seen.commit_from}..{commit}")
         else:
             seen.commit_from, seen.commit_line = seen.commit + 1, len(self._lines)
-            self._say(now, node_id, f"commits {seen.commit_from}..{commit}")
+            self._log(now, node_id, f"commits {seen.commit_from}..{commit}")
         seen.commit = commit
 
     def died(self, node: SimNode) -> None:
         """A member's process has ended."""
         now = node.world.now
-        self._say(now, node.node_id, f"is down{': ' + node.stopped_because if node.stopped_because else ''}")
+        self._log(now, node.node_id, f"is down{': ' + node.stopped_because if node.stopped_because else ''}")
         self.spans.setdefault(node.node_id, []).append(Span(now, DOWN, 0))
         self._seen[node.node_id] = _Seen(node.boots, DOWN, 0, 0)
 
@@ -118,8 +118,8 @@ class Recorder:
 
     def sent(self, a: str, b: str, payload: bytes) -> None:
         """A message was put on its way."""
-        if (text := _said(m.decode(payload))) is not None:
-            self._say(self._world.now, a, f"-> {b}  {text}")
+        if (text := _describe(m.decode(payload))) is not None:
+            self._log(self._world.now, a, f"-> {b}  {text}")
 
     def lines(self, since: float = 0.0) -> list[str]:
         """The run in words, from that moment on."""
@@ -127,7 +127,7 @@ class Recorder:
         return [f"{moment:9.4f}  {text}" for moment, text in together if moment >= since]
 
 
-def _said(message: m.Message) -> str | None:
+def _describe(message: m.Message) -> str | None:
     """The messages that matter, in words; None for the everyday ones."""
     match message:
         case m.RequestVote():

@@ -108,7 +108,7 @@ def watch_job(job: Job, recorder: Observer | None) -> tuple[World, Result]:
         cpu_seconds,
         world.trace_hash,
         len(world.operations),
-        world.clients.reads_judged,
+        world.clients.reads_checked,
         violation,
         kind,
         detail,
@@ -126,7 +126,7 @@ def kind_of(violation: str) -> str:
 
 
 def _moment_of(violation: str) -> float:
-    """A judge of histories speaks at the end of what was done between two moments, written [from, to]: the latter is the one to look at."""
+    """A checker of histories speaks at the end of what was done between two moments, written [from, to]: the latter is the one to look at."""
     found = re.search(r"\[\d+\.\d+, (\d+\.\d+)\]", violation)
     return float(found.group(1)) if found else 0.0
 

@@ -25,7 +25,7 @@ FAULTS = (
 )  # fmt: skip
 
 BYTES_PER_ENTRY = 700  # what a follower lacks may come in one frame, which fills half a segment at most
-SMALL_LIMITS_SHARE = 0.25  # of the worlds: there everything takes several pieces
+SMALL_LIMITS_SHARE = 0.25  # of the worlds: there everything takes several chunks
 SCARCE_SHARE = 0.15  # of the worlds
 SINKS_SHARE = 0.25  # of the worlds; the others stay as they were
 # a fault lasts for seconds; a slow disk takes 0.6 for a call
@@ -33,7 +33,7 @@ PATIENCE = Limits(sync_seconds=3.0, call_seconds=3.0)
 GATE_TURNS = (1, 2, 3, 30, 300)
 UNSYNCED_BYTES = (1, 10_000, 1 << 20)
 LOSS_SHARE = 0.15  # of the worlds
-FORGETS_SHARE = 0.5  # of the worlds; in the others a run is over before a disk has to forget anybody
+SHORT_RETENTION_SHARE = 0.5  # of the worlds; in the others a run is over before a disk has to forget anybody
 FRONT_DESK_SHARE = 0.5  # of the worlds with the whole product; the others stay as they were
 PROGRAMS_SHARE = 0.25  # of the worlds with the whole product: those with service accounts
 PASSES_SHARE = 0.25  # of the worlds
@@ -98,7 +98,7 @@ class Settings:
     loses_disks: bool = False  # the world ends with the loss of any number of disks: see `loss`
     # constants by module.NAME: see `scripts.tools.small_limits`
     small_limits: Mapping[str, int] = field(default_factory=dict)
-    forgets_soon: bool = False  # disks have to forget who was erased within seconds
+    short_retention: bool = False  # disks have to forget who was erased within seconds
     archives: bool = False  # bookings settle within seconds: see `archive`
     scarce_disks: bool = False  # all disks are nearly full for a while: see `scarcity`
     upgrades: bool = False  # members are given a newer program: see `upgrades`
@@ -107,10 +107,10 @@ class Settings:
     @classmethod
     def drawn(cls, seed: int, members: int) -> Settings:
         """What a seed chooses beside its faults: how busy and how hostile its world is, how slow, how often snapshots are made."""
-        dice, limits = stream(seed, "settings"), stream(seed, "limits")
+        rng, limits = stream(seed, "settings"), stream(seed, "limits")
 
         def between(low: float, high: float) -> float:
-            factor: float = (high / low) ** dice.random()
+            factor: float = (high / low) ** rng.random()
             return low * factor  # evenly by factors
 
         snapshot_every = int(between(20, 400))
@@ -121,17 +121,16 @@ class Settings:
             members=members,
             fault_every_seconds=between(0.5, 4.0),
             operation_every_seconds=max(busiest, between(0.04, 0.5)),
-            seats=dice.randrange(1, 9),
-            users=dice.randrange(2, 13),
+            seats=rng.randrange(1, 9),
+            users=rng.randrange(2, 13),
             snapshot_every=snapshot_every,
             trim_behind=int(between(1, 60)),
             delays=between(0.5, 5.0),
-            zone_shifts=dice.choice(((0,), (0,), (0, 12, -12), (0, 6))),
-            few_voters=dice.random() < 0.25,
+            zone_shifts=rng.choice(((0,), (0,), (0, 12, -12), (0, 6))),
+            few_voters=rng.random() < 0.25,
             segment_bytes=max(int(between(128 << 10, 512 << 10)), snapshot_every * BYTES_PER_ENTRY),
             product_every_seconds=max(2 * busiest, between(0.1, 1.0))
-            if [dice.random(), dice.random()][1]
-            < PRODUCT_SHARE  # the first is unused: seeds keep their worlds
+            if [rng.random(), rng.random()][1] < PRODUCT_SHARE  # the first is unused: seeds keep their worlds
             else None,
             trim_behind_bytes=1 << sizes.randrange(10, 18),
             window_bytes=1 << sizes.randrange(10, 16),
@@ -142,7 +141,7 @@ class Settings:
             limits=PATIENCE._replace(
                 gate_turns=limits.choice(GATE_TURNS), unsynced_bytes=limits.choice(UNSYNCED_BYTES)
             ),
-            forgets_soon=stream(seed, "forgetting drawn").random() < FORGETS_SHARE,
+            short_retention=stream(seed, "forgetting drawn").random() < SHORT_RETENTION_SHARE,
             archives=stream(seed, "archives drawn").random() < ARCHIVES_SHARE,
             front_desk=stream(seed, "front desk drawn").random() < FRONT_DESK_SHARE,
             visitors_every_seconds=0.5

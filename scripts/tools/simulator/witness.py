@@ -16,7 +16,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.state import State
-from scripts.tools.checkers.history import Answer, Ask, Book, Level, Listed, Operation, ReadSeat, ReadUser
+from scripts.tools.checkers.history import Answer, Book, Level, Listed, Operation, ReadSeat, ReadUser, Request
 from scripts.tools.checkers.linearizability import check_history
 from scripts.tools.checkers.sessions import check_sessions
 from scripts.tools.members.virtual import ViolationError
@@ -35,35 +35,41 @@ class Witness:
         self.cpu_seconds = 0.0
         self.steps = 0
 
-    def asked(self, process: str, ask: Ask, level: Level = "linearizable", floor: int = 0) -> int:
+    def asked(self, process: str, request: Request, level: Level = "linearizable", floor: int = 0) -> int:
         """Record an invocation and return its number."""
         number = len(self.history)
-        self.history.append(Operation(number, process, self._world.now, math.inf, ask, None, level, floor))
+        self.history.append(
+            Operation(number, process, self._world.now, math.inf, request, None, level, floor)
+        )
         return number
 
     def answered(self, number: int, outcome: Outcome) -> None:
         """A command was answered."""
         operation = self.history[number]
-        ask = operation.ask
-        if isinstance(ask, Book) and isinstance(outcome.result, Booking):
-            operation = replace(operation, ask=ask._replace(booking=outcome.result.id))
+        request = operation.request
+        if isinstance(request, Book) and isinstance(outcome.result, Booking):
+            operation = replace(operation, request=request._replace(booking=outcome.result.id))
         self._complete(operation, outcome.code, outcome.index, outcome.position)
 
     def read(self, number: int, state: State, index: int, space_id: str) -> None:
         """A member answers a read from this state, which it says is that of `index`."""
         operation = self.history[number]
-        ask = operation.ask
+        request = operation.request
         answer: Answer
-        if isinstance(ask, ReadSeat):
+        if isinstance(request, ReadSeat):
             answer = 0
-            for day in range(ask.first // CELLS_PER_DAY, (ask.first + ask.cells) // CELLS_PER_DAY):
-                answer |= state.seat_cells(space_id, ask.seat, day) << (day * CELLS_PER_DAY - ask.first)
+            for day in range(
+                request.first // CELLS_PER_DAY, (request.first + request.cells) // CELLS_PER_DAY
+            ):
+                answer |= state.seat_cells(space_id, request.seat, day) << (
+                    day * CELLS_PER_DAY - request.first
+                )
         else:
-            assert isinstance(ask, ReadUser)
-            bookings = [state.bookings.by_id[name] for name in state.user_bookings(ask.user)]
-            if state.booking_positions.archived(ask.user):
+            assert isinstance(request, ReadUser)
+            bookings = [state.bookings.by_id[name] for name in state.user_bookings(request.user)]
+            if state.booking_positions.archived(request.user):
                 bookings = [
-                    it for it in self._world.archives.bookings(state).values() if it.user_id == ask.user
+                    it for it in self._world.archives.bookings(state).values() if it.user_id == request.user
                 ]
             answer = frozenset(Listed(it.id, it.status, it.seat_id, it.start_cell) for it in bookings)
         self._complete(operation, answer, index, 0)
@@ -74,15 +80,15 @@ class Witness:
         )
         self.floors[operation.process] = max(self.floors[operation.process], index)
 
-    def judge(self) -> None:
+    def check(self) -> None:
         """Both phases together: a history is linearizable only if each of its beginnings is. Raises ViolationError."""
         started = time.process_time()
         report = check_history(self.history)
         complaints = check_sessions(self.history)
         self.cpu_seconds += time.process_time() - started
         self.steps += report.steps
-        story = [line for line in (*report.story.split("\n"), *complaints) if line]
-        if story:
-            for line in story:
+        explanation = [line for line in (*report.explanation.split("\n"), *complaints) if line]
+        if explanation:
+            for line in explanation:
                 self._world.note(line)
-            raise ViolationError(f"the history of the clients: {story[0]}")
+            raise ViolationError(f"the history of the clients: {explanation[0]}")

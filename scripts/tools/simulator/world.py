@@ -15,13 +15,14 @@ Where what is:
 - `life`: operators who change the membership;
 - `upgrades`: members of two programs, and the moment when the cluster's version rises; `last_release`: the last release, which looks on;
 - `loss`: how some worlds end: any number of disks is lost, and everybody starts again;
-- `clients`: the load; `product` and `people`: another one, of the whole product, in a part of the worlds, with `promises` that are judged at the end;
-  `judge`: what is checked all the time; `witness`: what the clients saw, judged at the end by `scripts.tools.checkers`;
+- `clients`: the load; `product` and `people`: another one, of the whole product, in a part of the worlds, with `promises` that are checked at the
+  end;
+  `checker`: what is checked all the time; `witness`: what the clients saw, checked at the end by `scripts.tools.checkers`;
 - `outbox`: the shipped outbox, and sinks that it delivers events to;
 - `campaign`: many seeds, one verdict (`./scripts/simulate`); `minimise`: the smallest plan with the same verdict;
   `recorder` and `picture`: a run in words and as a drawing.
 
-`World` is what they all meet in: members reach time, network, judge and settings through it.
+`World` is what they all meet in: members reach time, network, check and settings through it.
 """
 
 from __future__ import annotations
@@ -34,9 +35,9 @@ from typing import Protocol
 from deskraft.node.raft import engine
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.archive import ARCHIVES_SOON, Archives
+from scripts.tools.simulator.checker import Checker
 from scripts.tools.simulator.driven_member import RESTS_SOON, DrivenNode
 from scripts.tools.simulator.events import Timeline, Trace, stream
-from scripts.tools.simulator.judge import Judge
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import Failpoints
 from scripts.tools.simulator.nemesis.faults import Injector
@@ -66,9 +67,9 @@ SPEAKS_SELDOM = {  # half as often as the product; most messages of a cluster at
     "deskraft.node.raft.engine.HEARTBEAT_SECONDS": 0.1,
     "deskraft.node.raft.core.HEARTBEAT_SECONDS": 0.4,
 }
-FORGETS_SOON = {  # several times in a run, and everybody who was erased in it by its end
+SHORT_RETENTION = {  # several times in a run, and everybody who was erased in it by its end
     "deskraft.node.raft.erased_entries.SETTLED_MS": 1_000,
-    "deskraft.node.storage.erasure.FORGET_AFTER_MS": 4_000,
+    "deskraft.node.storage.erasure.PURGE_AFTER_MS": 4_000,
     "deskraft.node.storage.erasure.FORGOTTEN_WITHIN_MS": 10_000,
 }
 CATCH_UP_SECONDS = 7.0  # longer than any pause of an outbox after the faults: a first retry waits up to six
@@ -95,7 +96,7 @@ class Observer(Protocol):
 
 
 class World:
-    """The cluster, its network, its clients and the judge."""
+    """The cluster, its network, its clients and the checker."""
 
     def __init__(self, seed: int, settings: Settings | None = None, recorder: Observer | None = None) -> None:
         self.seed = seed
@@ -110,17 +111,17 @@ class World:
         engine.set_clock(self.clock)
         self.trace = Trace(self.timeline)
         self.note = self.trace.note
-        self.born_ids = [f"n{number + 1}" for number in range(self.settings.members)]
-        self.ids = list(self.born_ids)  # of all machines there have ever been
+        self.initial_ids = [f"n{number + 1}" for number in range(self.settings.members)]
+        self.ids = list(self.initial_ids)  # of all machines there have ever been
         self.nodes: dict[str, SimNode] = {}
         self.network = Network(self)
         self.connect_later = self.network.connect_later
         self.send = self.network.send
-        self.judge = Judge(self)
+        self.checker = Checker(self)
         self.clients = Clients(self)
         self.faults = Injector(self)
         self.life = Life(self)
-        self.plan = make_plan(seed, self.settings, self.born_ids)
+        self.plan = make_plan(seed, self.settings, self.initial_ids)
         self.installs = 0
         self.failpoints = Failpoints()
         self.witness = Witness(self)
@@ -148,7 +149,7 @@ class World:
         self.scarcity = Scarcity(self)
         self.upgrades = Upgrades(self)
         self.calm = False
-        for node_id in self.born_ids:
+        for node_id in self.initial_ids:
             self.add_member(node_id)
         if recorder is not None:
             recorder.begins(self)
@@ -194,8 +195,8 @@ class World:
         """After every step of a member."""
         if self.recorder is not None:
             self.recorder.observe(node)
-        self.judge.check(node)
-        self.upgrades.judge(node)
+        self.checker.check(node)
+        self.upgrades.check(node)
 
     def links_of_dead(self, node_id: str, silent: bool = False) -> None:
         """A member's process ended; when the power went with it, no peer notices."""
@@ -208,16 +209,16 @@ class World:
 
     def run(self) -> None:
         """Both phases. Raises ViolationError."""
-        forgets = FORGETS_SOON if self.settings.forgets_soon else {}
+        purges = SHORT_RETENTION if self.settings.short_retention else {}
         archives = ARCHIVES_SOON if self.settings.archives else {}
         pace = RESTS_SOON if self.settings.driven else SPEAKS_SELDOM
         budget = TINY_BUDGET if self.settings.defers else {}
-        limits = {**COMPARED_OFTEN, **pace, **forgets, **archives, **budget, **self.settings.small_limits}
+        limits = {**COMPARED_OFTEN, **pace, **purges, **archives, **budget, **self.settings.small_limits}
         with limited(limits), self.upgrades.news():
             self._run()
 
     def _run(self) -> None:
-        self.faults.before_birth()
+        self.faults.before_bootstrap()
         for node in self.nodes.values():
             node.boot()
         self.clients.start()
@@ -247,18 +248,18 @@ class World:
         while self.sinks.catching_up() or (self.life.has_bad_memory() and end < latest):
             end += CATCH_UP_SECONDS
             self.timeline.run_until(end)
-        self.judge.end()
+        self.checker.end()
         if complaint := self.upgrades.complaint():
             raise ViolationError(complaint)
-        self.witness.judge()
-        self.readers.judge(
+        self.witness.check()
+        self.readers.check(
             next(node.core.state.feed for node in self.nodes.values() if node.core is not None)
         )
         if self.product is not None:
-            self.judge.kept(self.product)
+            self.checker.kept(self.product)
         if self.visitors is not None:
-            self.judge.kept(self.visitors)
-        self.sinks.judge()
+            self.checker.kept(self.visitors)
+        self.sinks.check()
 
     def end_faults(self) -> None:
         """From now on nothing goes wrong by itself, and no client asks for anything new."""
@@ -278,8 +279,8 @@ class World:
         """One line about the run."""
         answered = sum(1 for op in self.operations if op.outcome is not None)
         return (
-            f"seed {self.seed}: {self.faults.kinds.total()} faults, {answered} operations, {self.clients.reads_judged} reads, "
-            f"{len(self.judge.leaders)} terms with a leader, {self.installs} installs, {self.network.messages} messages, "
+            f"seed {self.seed}: {self.faults.kinds.total()} faults, {answered} operations, {self.clients.reads_checked} reads, "
+            f"{len(self.checker.leaders)} terms with a leader, {self.installs} installs, {self.network.messages} messages, "
             f"{self.failpoints.crashed.total()} failpoints, checked in {self.witness.cpu_seconds * 1000:.0f} ms of CPU and "
             f"{self.witness.steps} steps, trace {self.trace_hash}"
         )

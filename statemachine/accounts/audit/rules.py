@@ -40,7 +40,7 @@ def record(
     It happened now, by the log, unless `at_ms` says when.
     """
     if len(state.audit) >= MAX_AUDIT_RECORDS:
-        state.audit.forget_one()
+        state.audit.evict_one()
     state.audit.add(
         AuditRecord(
             state.audit.count + 1,

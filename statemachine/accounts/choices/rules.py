@@ -118,9 +118,9 @@ def _blocked_follower(tables: Tables, context: ApplyContext, user_id: str) -> st
     """A blocked follower of a user, who gives way to a new one; empty if there is none."""
     if tables.version < SHARES_VERSION:
         return ""
-    followers, standings = tables.accounts.followers[user_id], tables.accounts.standings
+    followers, statuses = tables.accounts.followers[user_id], tables.accounts.statuses
     context.work += len(followers) // 4
-    return min((key for key in followers if key in standings and standings[key].blocked_at_ms), default="")
+    return min((key for key in followers if key in statuses and statuses[key].blocked_at_ms), default="")
 
 
 def is_shown(tables: Tables, user_id: str, reader_id: str) -> bool:

@@ -87,11 +87,11 @@ def _warn_or_erase(tables: Tables, context: ApplyContext, user: User) -> bool:
 
 def _is_kept(tables: Tables, user: User) -> bool:
     """Erasing somebody who is blocked would let them in again by single sign-on."""
-    accounts, standing = tables.accounts, tables.accounts.standings.get(user.id)
+    accounts, account_status = tables.accounts, tables.accounts.statuses.get(user.id)
     return bool(
         users.is_erased(user)
         or user.role == "admin"
-        or (standing is not None and (standing.staff_of or standing.blocked_at_ms))
+        or (account_status is not None and (account_status.staff_of or account_status.blocked_at_ms))
         or user.id in accounts.sessions_by_user
         or user.id in accounts.tokens_by_user
         or user.id in accounts.services

@@ -32,8 +32,8 @@ def is_required(tables: Tables, user_id: str) -> bool:
     accounts = tables.accounts
     if not accounts.factor_policy or user_id in accounts.services:
         return False
-    required_of, standing = accounts.factor_policy[0], accounts.standings.get(user_id)
-    is_staff = standing is not None and bool(standing.staff_of)
+    required_of, account_status = accounts.factor_policy[0], accounts.statuses.get(user_id)
+    is_staff = account_status is not None and bool(account_status.staff_of)
     return (
         required_of == "everybody"
         or user_id in accounts.administrators
@@ -74,7 +74,7 @@ def is_valid(own: UserFactors, proof: FactorProof) -> bool:
     )
 
 
-def why_not_alone(tables: Tables, user_id: str, proof: FactorProof) -> Code | None:
+def check_passwordless(tables: Tables, user_id: str, proof: FactorProof) -> Code | None:
     """Why this passkey cannot replace the password; None when it can."""
     own = tables.accounts.factors.get(user_id)
     held = own is not None and any(each.id == proof.factor_id and each.needs_review for each in own.factors)

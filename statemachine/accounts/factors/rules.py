@@ -117,8 +117,8 @@ def renew_recovery_codes(
 def step_up(tables: Tables, context: ApplyContext, envelope: Envelope, command: StepUp) -> Outcome:
     """Let this session do sensitive things for STEP_UP_MS."""
     position = len(context.events)
-    obstacle = factor_checks.admit(tables, context, envelope.scope, envelope.session_id, command.proof)
-    return Outcome(obstacle or "ok", context.index, position)
+    violation = factor_checks.admit(tables, context, envelope.scope, envelope.session_id, command.proof)
+    return Outcome(violation or "ok", context.index, position)
 
 
 @rule(PasskeyLogIn, session=False, grows=False)
@@ -135,13 +135,13 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         return context.refuse("passwords-off")
     if command.session_id in tables.accounts.sessions:
         return context.refuse("duplicate-id")
-    obstacle = (
-        sessions.why_no_password(tables, user)
-        or factor_checks.why_not_alone(tables, user.id, proof)
+    violation = (
+        sessions.check_password_login(tables, user)
+        or factor_checks.check_passwordless(tables, user.id, proof)
         or factor_checks.admit(tables, context, user.id, command.session_id, proof)
     )
-    if obstacle is not None:
-        return context.refuse(obstacle)
+    if violation is not None:
+        return context.refuse(violation)
     sessions.make_room_for_session(tables, context, user.id)
     return sessions.begin_session(tables, context, user, command.session_id, command.lifetime_ms)
 

@@ -62,7 +62,7 @@ def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("group-in-use")
     if tables.passes.has_balance(context.now_ms, group_id=command.group_id):
         return context.refuse("group-has-passes")
-    context.work += tables.passes.forget(group_id=command.group_id)
+    context.work += tables.passes.purge(group_id=command.group_id)
     for user_id in tuple(tables.accounts.members.get(command.group_id, ())):
         _leave(tables, context, user_id, command.group_id)
     tables.accounts.drop_group(command.group_id)

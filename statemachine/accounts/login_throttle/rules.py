@@ -14,7 +14,7 @@ by the node, so that the state reveals neither logins nor addresses; whether a l
 attacker can slow down a user who logs in from a new device, and not lock them out for long. The resulting guessing rates are in
 `docs/operating/sign-in.md`. All time is log time.
 
-**Bounded.** MAX_FAILURE_ROWS keys are kept; a new one evicts the least recently used. A key expires FORGET_MS after its last failure.
+**Bounded.** MAX_FAILURE_ROWS keys are kept; a new one evicts the least recently used. A key expires PURGE_MS after its last failure.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from deskraft.statemachine.store.expiry_queue import expired_keys
 if TYPE_CHECKING:
     from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-FORGET_MS = 3600 * 1000
+PURGE_MS = 3600 * 1000
 MAX_COUNT = 1_000  # a row counts no further; every delay has reached its cap long before
 
 
@@ -70,10 +70,10 @@ def count_log_ins(
 ) -> Outcome:
     """Admit attempts and count them under all of their keys, or refuse them while the delay of one lasts.
 
-    Judged here and not by a node, so that attempts which arrive together, on any nodes, cannot all use the same free moment.
+    Checked here and not by a node, so that attempts which arrive together, on any nodes, cannot all use the same free moment.
     """
     counted = command.attempts
-    if not 0 < len(counted) <= MAX_KEYS_COUNTED or not all(_is_sound(*each) for each in counted):
+    if not 0 < len(counted) <= MAX_KEYS_COUNTED or not all(_is_valid(*each) for each in counted):
         return context.refuse("malformed")
     if any(until_ms(tables.accounts.login_failures.get(key)) > context.now_ms for key, _ in counted):
         return context.refuse("too-many-attempts")
@@ -104,8 +104,8 @@ def has_expired(tables: Tables) -> bool:
 
 
 def _ends_ms(failures: LoginFailures) -> int:
-    return failures.last_ms + FORGET_MS
+    return failures.last_ms + PURGE_MS
 
 
-def _is_sound(key: str, count: int) -> bool:
+def _is_valid(key: str, count: int) -> bool:
     return 1 < len(key) <= MAX_ID_CHARS and key[0] in TERMS and 0 < count <= MAX_COUNT

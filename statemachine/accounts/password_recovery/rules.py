@@ -15,7 +15,7 @@ from deskraft.statemachine.accounts.password_recovery.model import (
     PendingReset,
     ResetAsked,
 )
-from deskraft.statemachine.accounts.sessions.rules import why_no_password
+from deskraft.statemachine.accounts.sessions.rules import check_password_login
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
@@ -31,7 +31,7 @@ SECRET_HASH_BYTES = 32
 
 # Allowed on full disks: a user has one link at most, for half an hour.
 @rule(AskReset, session=False, grows=False)
-def ask_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskReset) -> Outcome:
+def request_reset(tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskReset) -> Outcome:
     """Mail a reset link if the user exists and can receive one. The outcome does not reveal which."""
     accounts, user_id = tables.accounts, command.user_id
     if (
@@ -81,4 +81,4 @@ def _may_have_password(tables: Tables, user_id: str) -> bool:
     """Single sign-on users get no password by mail: it would still work after the provider revoked their access."""
     user = tables.accounts.users[user_id]
     by_provider_only = user.password_hash == NO_PASSWORD and bool(tables.sso.settings)
-    return not by_provider_only and why_no_password(tables, user) is None
+    return not by_provider_only and check_password_login(tables, user) is None

@@ -59,7 +59,7 @@ from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.validation import is_id, is_text, is_user_sound
+from deskraft.statemachine.validation import is_id, is_text, is_user_valid
 
 SECRET_HASH_BYTES = 32
 
@@ -70,15 +70,15 @@ def register_user(
 ) -> Outcome:
     """A new user; nobody becomes an administrator without an administrator."""
     if (
-        not is_user_sound(command.user_id, command.login, command.login_key)
+        not is_user_valid(command.user_id, command.login, command.login_key)
         or not is_text(command.password_hash)
         or len(command.display_name) > MAX_DISPLAY_NAME_CHARS
     ):
         return context.refuse("malformed")
     if command.role != "user" and not _acts_as_administrator(tables, envelope):
         return context.refuse("unauthenticated")
-    if (obstacle := why_not(tables, command.invitation)) is not None:
-        return context.refuse(obstacle)
+    if (violation := check_registration(tables, command.invitation)) is not None:
+        return context.refuse(violation)
     if command.login_key in tables.accounts.users_by_login:
         return context.refuse("login-taken")
     if command.user_id in tables.accounts.users:
@@ -108,7 +108,7 @@ def register_user(
     return Outcome("ok", context.index, position, user)
 
 
-def why_not(tables: Tables, secret_hash: bytes) -> Code | None:
+def check_registration(tables: Tables, secret_hash: bytes) -> Code | None:
     """Why registration with this invitation (empty: without one) is refused; None if it is allowed."""
     rule = tables.registration.rule
     if rule.registration == "closed" or tables.sso.break_glass:
@@ -145,7 +145,7 @@ def is_good(tables: Tables, invitation: Invitation) -> bool:
     return users.is_active_administrator(tables, invitation.by_user_id)
 
 
-def asks_for_address(rule: RegistrationRule) -> bool:
+def requires_address(rule: RegistrationRule) -> bool:
     """Whether people show that they read mail somewhere before they register."""
     return rule.registration == "domain" or (rule.registration == "open" and rule.by_mail)
 
@@ -153,7 +153,7 @@ def asks_for_address(rule: RegistrationRule) -> bool:
 def is_welcome(rule: RegistrationRule, address: str) -> bool:
     """Whether who reads mail there may register."""
     domain = address.rpartition("@")[2].lower()
-    return asks_for_address(rule) and (rule.registration == "open" or domain in rule.domains)
+    return requires_address(rule) and (rule.registration == "open" or domain in rule.domains)
 
 
 @rule(SetRegistration, admin=True, by_token=True, step_up=False, grows=False)
@@ -233,9 +233,9 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
     if len(tables.registration.invitations) >= MAX_INVITATIONS:
         return context.refuse("too-many-invitations")
     if command.address:
-        obstacle = address_consent.obstacle(tables, "", command.address, "", context.now_ms)
-        if obstacle is not None:
-            return context.refuse(obstacle.code)
+        violation = address_consent.check_can_mail(tables, "", command.address, "", context.now_ms)
+        if violation is not None:
+            return context.refuse(violation.code)
         address_consent.count(tables, command.address, "", context.now_ms)
     invitation = Invitation(
         command.invitation_id,
@@ -276,7 +276,7 @@ def withdraw_invitation(
 
 
 @rule(AskToRegister, session=False)
-def ask_to_register(
+def request_registration(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: AskToRegister
 ) -> Outcome:
     """Mail an invitation to an address, if it is welcome and nothing is in the way. Nobody learns whether it was."""
@@ -289,7 +289,7 @@ def ask_to_register(
     address, network, now_ms = command.address, command.network, context.now_ms
     mailed = (
         is_welcome(tables.registration.rule, address)
-        and address_consent.obstacle(tables, "", address, network, now_ms) is None
+        and address_consent.check_can_mail(tables, "", address, network, now_ms) is None
         and len(tables.registration.invitations) < MAX_INVITATIONS // 2
     )
     address_consent.count_key(tables, network, now_ms)

@@ -31,7 +31,7 @@ def add(tables: Tables, context: ApplyContext, envelope: Envelope, command: AddS
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")
     if (
-        not validation.is_user_sound(command.user_id, command.login, command.login_key)
+        not validation.is_user_valid(command.user_id, command.login, command.login_key)
         or len(command.description) > MAX_TEXT_CHARS
     ):
         return context.refuse("malformed")

@@ -48,21 +48,21 @@ def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, com
     user = tables.accounts.users.get(command.user_id)
     if user is None or not command.verified_hash or user.password_hash != command.verified_hash:
         return context.refuse("credentials-changed")
-    standing = tables.accounts.standings.get(user.id)
-    if standing is not None and standing.blocked_at_ms:
+    account_status = tables.accounts.statuses.get(user.id)
+    if account_status is not None and account_status.blocked_at_ms:
         return context.refuse("user-blocked")
-    if (obstacle := why_no_password(tables, user)) is not None:
-        return context.refuse(obstacle)
+    if (violation := check_password_login(tables, user)) is not None:
+        return context.refuse(violation)
     if (
-        standing is not None
-        and standing.must_change
-        and standing.reset_at_ms + ONE_TIME_PASSWORD_MS <= context.now_ms
+        account_status is not None
+        and account_status.must_change
+        and account_status.reset_at_ms + ONE_TIME_PASSWORD_MS <= context.now_ms
     ):
         return context.refuse("one-time-password-ended")
     if command.session_id in tables.accounts.sessions:
         return context.refuse("duplicate-id")
-    if obstacle := factor_checks.admit(tables, context, user.id, command.session_id, command.proof):
-        return context.refuse(obstacle)
+    if violation := factor_checks.admit(tables, context, user.id, command.session_id, command.proof):
+        return context.refuse(violation)
     make_room_for_session(tables, context, user.id)
     if command.new_hash and command.new_hash != user.password_hash:
         tables.accounts.put_user(
@@ -82,7 +82,7 @@ def open_session(tables: Tables, context: ApplyContext, _envelope: Envelope, com
     return begin_session(tables, context, user, command.session_id, command.lifetime_ms)
 
 
-def why_no_password(tables: Tables, user: User) -> Code | None:
+def check_password_login(tables: Tables, user: User) -> Code | None:
     """Why a user cannot log in by password: single sign-on, or being a service account. None when they can."""
     named = tables.sso.break_glass
     if user.id in tables.accounts.services or (named and (user.id not in named or user.role != "admin")):

@@ -70,8 +70,8 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         or command.lifetime_ms <= 0
     ):
         return context.refuse("malformed")
-    if (obstacle := _why_not(tables, command.flow_id, claims)) is not None:
-        return context.refuse(obstacle)
+    if (violation := _check_login(tables, command.flow_id, claims)) is not None:
+        return context.refuse(violation)
     if command.session_id in accounts.sessions or command.new_id in accounts.users:
         return context.refuse("duplicate-id")
     provider, identity = (
@@ -84,9 +84,9 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         return context.refuse("user-blocked")
     allowed, user_id = is_allowed(provider, claims), identity.user_id if identity else ""
     if allowed and (
-        obstacle := factor_checks.admit(tables, context, user_id, command.session_id, command.proof)
+        violation := factor_checks.admit(tables, context, user_id, command.session_id, command.proof)
     ):
-        return context.refuse(obstacle)
+        return context.refuse(violation)
     sso.use(UsedFlow(command.flow_id, context.now_ms))
     if identity is not None and identity.deactivated == allowed:
         _set_active(tables, context, identity, active=allowed)
@@ -144,8 +144,8 @@ def log_out(tables: Tables, context: ApplyContext, _envelope: Envelope, command:
 def link(tables: Tables, context: ApplyContext, envelope: Envelope, command: LinkIdentity) -> Outcome:
     """Link a subject to the account of the session."""
     claims, sso, user_id = command.claims, tables.sso, tables.accounts.sessions[envelope.session_id].user_id
-    if (obstacle := _why_not(tables, command.flow_id, claims)) is not None:
-        return context.refuse(obstacle)
+    if (violation := _check_login(tables, command.flow_id, claims)) is not None:
+        return context.refuse(violation)
     if not is_allowed(sso.providers[claims.provider_id], claims):
         return context.refuse("sso-not-allowed")
     if (claims.provider_id, claims.subject) in sso.identities or claims.provider_id in sso.by_user.get(
@@ -172,7 +172,7 @@ def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: U
     if identity is None:
         return Outcome("ok", context.index, len(context.events))
     user = tables.accounts.users[user_id]
-    has_password = user.password_hash != NO_PASSWORD and sessions.why_no_password(tables, user) is None
+    has_password = user.password_hash != NO_PASSWORD and sessions.check_password_login(tables, user) is None
     if actor_id == user_id and len(tables.sso.identities_of(user_id)) == 1 and not has_password:
         return context.refuse("last-way-in")
     end_sessions_by(tables, context, identity)
@@ -182,7 +182,7 @@ def unlink(tables: Tables, context: ApplyContext, envelope: Envelope, command: U
 
 # Needs a step-up: it can give an account away.
 @rule(AnswerApplicant, by_token=False, step_up=True, grows=False)
-def answer_applicant(
+def decide_applicant(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerApplicant
 ) -> Outcome:
     """Give an applicant a new account, or one that exists, or none."""
@@ -198,7 +198,7 @@ def answer_applicant(
         sso.drop_applicant(applicant)
         return noted(tables, context, actor_id, "account-refused", "", claims.provider_id)
     if (
-        not validation.is_user_sound(applicant.id, command.login, command.login_key)
+        not validation.is_user_valid(applicant.id, command.login, command.login_key)
         or applicant.id in accounts.users
     ):
         return context.refuse("malformed")
@@ -237,9 +237,9 @@ def noted(
     return Outcome("ok", context.index, position)
 
 
-def _why_not(tables: Tables, flow_id: str, claims: Claims) -> Code | None:
+def _check_login(tables: Tables, flow_id: str, claims: Claims) -> Code | None:
     if (
-        not validation.is_user_sound(flow_id, claims.login, claims.login_key)
+        not validation.is_user_valid(flow_id, claims.login, claims.login_key)
         or not validation.is_text(claims.subject)
         or len(claims.display_name) > MAX_DISPLAY_NAME_CHARS
         or len(claims.sid) > MAX_TEXT_CHARS

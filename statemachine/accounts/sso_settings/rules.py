@@ -47,7 +47,7 @@ def put_provider(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     actor_id, provider = tables.accounts.sessions[envelope.session_id].user_id, command.provider
     if not is_administrator(tables, actor_id):
         return context.refuse("forbidden")
-    if not _is_sound(provider):
+    if not _is_valid(provider):
         return context.refuse("malformed")
     if tables.sso.is_removed(provider.id):  # its old links must not come back
         return context.refuse("busy")
@@ -66,7 +66,7 @@ def seed_providers(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: SeedProviders
 ) -> Outcome:
     """The first node that says so counts; what administrators have changed or removed stays so."""
-    if len(command.providers) > MAX_PROVIDERS or not all(map(_is_sound, command.providers)):
+    if len(command.providers) > MAX_PROVIDERS or not all(map(_is_valid, command.providers)):
         return context.refuse("malformed")
     position = len(context.events)
     for provider in () if tables.sso.settings else command.providers:
@@ -164,7 +164,7 @@ def _can_break_glass(tables: Tables, user_id: str) -> bool:
     )
 
 
-def _is_sound(provider: Provider) -> bool:
+def _is_valid(provider: Provider) -> bool:
     return (
         validation.is_id(provider.id)
         and all(map(validation.is_text, (provider.name, provider.issuer, provider.client_id)))

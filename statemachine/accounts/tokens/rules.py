@@ -56,8 +56,8 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     accounts = tables.accounts
     actor_id = accounts.sessions[envelope.session_id].user_id
     user_id = command.service_id or actor_id
-    if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
-        return context.refuse(obstacle)
+    if (violation := _check_token_access(tables, actor_id, command.service_id)) is not None:
+        return context.refuse(violation)
     if (
         not is_id(command.token_id)
         or command.token_id in accounts.tokens
@@ -72,7 +72,7 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         return context.refuse("malformed")
     if any(each not in tables.spaces.by_id for each in command.space_ids):
         return context.refuse("unknown-space")
-    if (standing := accounts.standings.get(user_id)) is not None and standing.blocked_at_ms:
+    if (account_status := accounts.statuses.get(user_id)) is not None and account_status.blocked_at_ms:
         return context.refuse("person-blocked")
     tables.expire_access_of(user_id)
     if (
@@ -104,8 +104,8 @@ def make_token(tables: Tables, context: ApplyContext, envelope: Envelope, comman
 def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, command: RevokeToken) -> Outcome:
     """End one of one's own, or one of a service account."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if (obstacle := _why_not(tables, actor_id, command.service_id)) is not None:
-        return context.refuse(obstacle)
+    if (violation := _check_token_access(tables, actor_id, command.service_id)) is not None:
+        return context.refuse(violation)
     token = tables.accounts.tokens.get(command.token_id)
     if (
         token is None
@@ -121,7 +121,7 @@ def revoke_token(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position)
 
 
-def _why_not(tables: Tables, actor_id: str, service_id: str) -> Code | None:
+def _check_token_access(tables: Tables, actor_id: str, service_id: str) -> Code | None:
     """Administrators manage the tokens of service accounts, and nobody those of another person."""
     if not service_id:
         return None

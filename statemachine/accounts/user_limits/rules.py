@@ -8,7 +8,7 @@ from __future__ import annotations
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnLimits, SetLimits
 from deskraft.statemachine.accounts.users import rules as users
-from deskraft.statemachine.booking.policies import is_policy_sound
+from deskraft.statemachine.booking.policies import is_policy_valid
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import MAX_CELL, MAX_OWN_POLICIES
 from deskraft.statemachine.outcomes import Outcome
@@ -32,7 +32,7 @@ def set_limits(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         len(spaces) > MAX_OWN_POLICIES
         or len(set(spaces)) < len(spaces)
         or not all(
-            is_policy_sound(each.policy) and not each.policy.one_seat_everywhere for each in command.policies
+            is_policy_valid(each.policy) and not each.policy.one_seat_everywhere for each in command.policies
         )
         or not 0 <= first <= last <= MAX_CELL
     ):

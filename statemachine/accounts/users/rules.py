@@ -51,13 +51,13 @@ from deskraft.statemachine.accounts.users.model import (
     UserBlocked,
     UserUnblocked,
 )
-from deskraft.statemachine.archive.settling import erase_archived
+from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import DECISION_VERSION
 from deskraft.statemachine.booking.rooms.notices import erase_attendee
-from deskraft.statemachine.booking.waitlist.rules import forget_user, serve_again
+from deskraft.statemachine.booking.waitlist.rules import purge_user, serve_again
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
 from deskraft.statemachine.outcomes import Outcome
@@ -198,7 +198,7 @@ def set_blocked(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         return context.refuse("last-administrator")
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if command.blocked:
-        tables.idempotency.forget([user.id])  # these keys are never retried, and may be very many
+        tables.idempotency.purge([user.id])  # these keys are never retried, and may be very many
         return Outcome("ok", context.index, _block(tables, context, actor_id, user.id))
     _stand(tables, context, user.id, blocked_at_ms=0)
     revocation.drop_void_invitations(tables, context, user.id)
@@ -323,20 +323,20 @@ def dismiss_staff(tables: Tables, context: ApplyContext, actor_id: str, space_id
         context.work += 1
         left = tuple(each for each in invitation.staff_of if each != space_id)
         tables.registration.put(structs.replace(invitation, staff_of=left))
-    staff = [each for each in tables.accounts.standings.values() if space_id in each.staff_of]
-    for standing in staff:
-        left = tuple(each for each in standing.staff_of if each != space_id)
-        put_staff(tables, context, actor_id, standing.user_id, left)
+    staff = [each for each in tables.accounts.statuses.values() if space_id in each.staff_of]
+    for account_status in staff:
+        left = tuple(each for each in account_status.staff_of if each != space_id)
+        put_staff(tables, context, actor_id, account_status.user_id, left)
 
 
 def put_staff(
     tables: Tables, context: ApplyContext, actor_id: str, user_id: str, staff_of: tuple[str, ...]
 ) -> None:
     """Set the spaces where a user is staff, and audit the change."""
-    standing = tables.accounts.standings.get(user_id)
-    if staff_of == (() if standing is None else standing.staff_of):
+    account_status = tables.accounts.statuses.get(user_id)
+    if staff_of == (() if account_status is None else account_status.staff_of):
         return
-    if standing is not None and not set(standing.staff_of) <= set(staff_of):
+    if account_status is not None and not set(account_status.staff_of) <= set(staff_of):
         revocation.revoke(tables, context, user_id, Cause.STAFF_LOSS)
     _stand(tables, context, user_id, staff_of=staff_of)
     position = context.record(StaffChanged(user_id, staff_of, actor_id, context.now_ms))
@@ -376,7 +376,7 @@ def erase(
     scopes = [user.id, f"login:{user.login_key}"]
     scopes += [f"session:{session_id}" for session_id in tables.accounts.sessions_by_user.get(user.id, ())]
     revocation.revoke(tables, context, user.id, cause, "erased")
-    tables.accounts.drop_standing(user.id)
+    tables.accounts.drop_account_status(user.id)
     _recount_meetings(tables, context, user.id)
     tables.accounts.put_own_limits(OwnLimits(user.id))
     tables.accounts.drop_choices(user.id, 0 if tables.version >= BOUNDED_VERSION else None)
@@ -387,14 +387,14 @@ def erase(
         tables.sso.drop_identity(identity)
     tables.notifications.drop_settings(user.id)
     tables.notifications.end_burst(burst_name("bookings", user.id))
-    tables.idempotency.forget(scopes)
+    tables.idempotency.purge(scopes)
     erase_archived(tables, user.id)
-    tables.bookings.forget_series(user.id)
-    context.work += tables.passes.forget(user_id=user.id)
-    forget_user(tables, context, user.id)
-    assignments.forget_holder(tables, context, user.id)
+    tables.bookings.purge_series(user.id)
+    context.work += tables.passes.purge(user_id=user.id)
+    purge_user(tables, context, user.id)
+    assignments.purge_holder(tables, context, user.id)
     tables.erase_from_events(context, user.id)
-    tables.security.forget_origins(user.id)
+    tables.security.purge_origins(user.id)
     tables.registration.note_use(user.id)
     _put(
         tables,
@@ -435,12 +435,12 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
         for booking_id in ids:
             booking = tables.bookings.by_id[booking_id]
             if booking.status in LIVE and booking.end_cell * CELL_MS > context.now_ms:
-                tables.bookings.erase(_belonging_to_nobody(booking, context.revision))
+                tables.bookings.erase(_anonymised(booking, context.revision))
                 cancel_and_free(tables, context, tables.bookings.by_id[booking_id], ERASED, "")
             else:
                 over.append(booking)
         for booking in over:
-            tables.bookings.erase(_belonging_to_nobody(booking, context.revision))
+            tables.bookings.erase(_anonymised(booking, context.revision))
         for booking_id in ids if tables.passes.payments else ():
             tables.passes.drop_payment(booking_id)
         if over:
@@ -453,14 +453,14 @@ def erase_bookings(tables: Tables, context: ApplyContext) -> None:
 
 def is_blocked(tables: Tables, user_id: str) -> bool:
     """Whether an administrator keeps the user out."""
-    standing = tables.accounts.standings.get(user_id)
-    return standing is not None and standing.blocked_at_ms > 0
+    account_status = tables.accounts.statuses.get(user_id)
+    return account_status is not None and account_status.blocked_at_ms > 0
 
 
 def must_change_password(tables: Tables, user_id: str) -> bool:
     """Whether the user has a one-time password and can only change it."""
-    standing = tables.accounts.standings.get(user_id)
-    return standing is not None and standing.must_change
+    account_status = tables.accounts.statuses.get(user_id)
+    return account_status is not None and account_status.must_change
 
 
 def is_erased(user: User) -> bool:
@@ -515,20 +515,22 @@ def _put(tables: Tables, context: ApplyContext, user: User, **changes: object) -
 
 
 def _stand(tables: Tables, context: ApplyContext, user_id: str, **changes: object) -> None:
-    before = tables.accounts.standings.get(user_id) or AccountStatus(user_id)
-    standing = structs.replace(before, revision=context.revision, **changes)
-    if standing != AccountStatus(user_id, revision=standing.revision, reset_at_ms=standing.reset_at_ms):
-        tables.accounts.put_standing(standing)
+    before = tables.accounts.statuses.get(user_id) or AccountStatus(user_id)
+    account_status = structs.replace(before, revision=context.revision, **changes)
+    if account_status != AccountStatus(
+        user_id, revision=account_status.revision, reset_at_ms=account_status.reset_at_ms
+    ):
+        tables.accounts.put_account_status(account_status)
     else:
-        tables.accounts.drop_standing(user_id)
+        tables.accounts.drop_account_status(user_id)
     _recount_meetings(tables, context, user_id)
 
 
 def _recount_meetings(tables: Tables, context: ApplyContext, user_id: str) -> None:
-    changed = tables.meetings.note_standing(user_id)
+    changed = tables.meetings.note_account_status(user_id)
     if tables.version >= SHARES_VERSION:
         context.work += changed // 2
 
 
-def _belonging_to_nobody(booking: Booking, revision: str) -> Booking:
+def _anonymised(booking: Booking, revision: str) -> Booking:
     return structs.replace(booking, user_id=ERASED, revision=revision)

@@ -1,6 +1,6 @@
 """Bookings that staff has to approve.
 
-An administrator requires approval for a space, for a group or user there, or for a zone (`policies.answer_due_ms`). Booking then
+An administrator requires approval for a space, for a group or user there, or for a zone (`policies.approval_due_ms`). Booking then
 creates a **request**: a live booking of status `requested`. Like any booking it holds its seat, counts against limits, and can be
 waited for. Bookings that staff makes or moves are approved implicitly.
 
@@ -22,7 +22,7 @@ from deskraft.statemachine.booking import deadlines, policies
 from deskraft.statemachine.booking.approval.held_places import approved_place, may_check_in, vacate_approved
 from deskraft.statemachine.booking.approval.model import AnswerRequest, BookingApproved
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, decline, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, decline, not_found_code
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import schedule_follow_ups
 from deskraft.statemachine.booking.checkin import rules as checkin
@@ -39,21 +39,21 @@ from deskraft.statemachine.store.timers import REQUEST_DUE
 
 
 @rule(AnswerRequest, grows=False, attributed=False)
-def answer_request(
+def decide_request(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerRequest
 ) -> Outcome:
     """Approve or decline a request, as staff. The same answer again changes nothing."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, actor_id, command.booking_id)
     if before is None:
-        return context.refuse(why_not_found(tables, command.booking_id))
+        return context.refuse(not_found_code(tables, command.booking_id))
     if not policies.is_staff(tables, actor_id, before.space_id):
         return context.refuse("forbidden")
     if len(command.reason) > MAX_REASON_CHARS:
         return context.refuse("malformed")
     if before.status == ("confirmed" if command.approved else "declined"):
         return Outcome("ok", context.index, len(context.events), before)
-    if not command.approved and history.steps_of(tables, before)[-1].kind == "change-declined":
+    if not command.approved and history.history_of(tables, before)[-1].kind == "change-declined":
         return Outcome("ok", context.index, len(context.events), before)
     if before.status != "requested":
         return context.refuse("not-requested")

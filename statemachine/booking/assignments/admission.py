@@ -33,7 +33,7 @@ BOOKING_WORK = 3  # of testing one booking against an assignment
 
 
 class Batch:
-    """The assignments that the same command makes before the one that is judged."""
+    """The assignments that the same command makes before the one that is checked."""
 
     def __init__(self) -> None:
         self.by_seat: dict[tuple[str, str], list[NewAssignment]] = {}
@@ -45,7 +45,7 @@ class Batch:
         self.by_user[new.user_id] += 1
 
 
-def why_not_assign(
+def check_assignment(
     tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets, batch: Batch | None = None
 ) -> Code | None:
     """Why nobody can make this assignment, whatever bookings there are; None when staff can."""
@@ -110,7 +110,7 @@ def bookings_in_the_way(
 def add(
     tables: Tables, context: ApplyContext, new: NewAssignment, offsets: Offsets, actor_id: str
 ) -> tuple[Assignment, int]:
-    """Store an assignment that `why_not_assign` allows; with the position of its event."""
+    """Store an assignment that `check_assignment` allows; with the position of its event."""
     store, space_id = tables.assignments, new.space_id
     if _is_full(tables, space_id) and (oldest := _oldest_ended(tables, context, space_id)) is not None:
         store.drop(oldest)

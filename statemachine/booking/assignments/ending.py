@@ -102,7 +102,7 @@ def has_current(tables: Tables, user_id: str) -> bool:
     return any(not store.is_over(each, tables.now_ms) for each in store.of_user(user_id))
 
 
-def forget_holder(tables: Tables, context: ApplyContext, user_id: str) -> None:
+def purge_holder(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """End an erased user's assignments, and keep the past ones without them."""
     store = tables.assignments
     ended: dict[str, list[Assignment]] = {}

@@ -1,4 +1,4 @@
-"""Judges the rows of an import of fixed desks. An import never touches a booking: a row with one in its way is refused."""
+"""Checks the rows of an import of fixed desks. An import never touches a booking: a row with one in its way is refused."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from deskraft.statemachine.limits import (
 )
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.imports.rules import ADDED, UNCHANGED
-from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-def is_sound(command: ImportAssignments) -> bool:
+def is_valid(command: ImportAssignments) -> bool:
     """Whether a node may have sent it."""
     items, zones = command.items, command.zones
     return (
@@ -26,12 +26,12 @@ def is_sound(command: ImportAssignments) -> bool:
         and len({each.id for each in items}) == len(items)
         and sorted(each.space_id for each in zones) == sorted({each.space_id for each in items})
         and len(command.base_revisions) == len(zones)
-        and all(are_offsets_sound(each.offsets) for each in zones)
+        and all(are_offsets_valid(each.offsets) for each in zones)
         and all(one[1] + 1 < other[0] for each in items for one, other in pairwise(each.released))
     )
 
 
-def judge(tables: Tables, context: ApplyContext, command: ImportAssignments) -> list[str]:
+def check_rows(tables: Tables, context: ApplyContext, command: ImportAssignments) -> list[str]:
     """The result that each row would have."""
     store, offsets = tables.assignments, {each.space_id: each.offsets for each in command.zones}
     batch, words = admission.Batch(), []
@@ -41,7 +41,7 @@ def judge(tables: Tables, context: ApplyContext, command: ImportAssignments) -> 
         word: str | None = UNCHANGED if _is_there(tables, context, new) else None
         if word is None and min(room[new.space_id], room_in_all) <= 0:
             word = "too-many-assignments"
-        word = word or admission.why_not_assign(tables, context, new, offsets[new.space_id], batch)
+        word = word or admission.check_assignment(tables, context, new, offsets[new.space_id], batch)
         if word is None:
             before = context.work
             if examined > MAX_IMPORT_BOOKINGS_EXAMINED:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.assignments import days, ending, importing, seating
-from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way, why_not_assign
+from deskraft.statemachine.booking.assignments.admission import add, bookings_in_the_way, check_assignment
 from deskraft.statemachine.booking.assignments.model import (
     NO_END,
     Assignment,
@@ -36,7 +36,7 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.imports.rules import ADDED, summary
 from deskraft.statemachine.spaces.spaces import rules as spaces
-from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound, day_start
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid, day_start
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -49,7 +49,7 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     if not policies.is_staff(tables, actor_id, new.space_id):
         return context.refuse("forbidden")
     if (
-        not are_offsets_sound(command.offsets)
+        not are_offsets_valid(command.offsets)
         or consent.review
         or new.released
         or len(consent.reason) > MAX_REASON_CHARS
@@ -58,13 +58,13 @@ def assign_seat(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     space = tables.spaces.by_id.get(new.space_id)
     if space is not None and space.revision != command.base_revision:
         return context.refuse("rules-changed")
-    if (code := why_not_assign(tables, context, new, command.offsets)) is not None:
+    if (code := check_assignment(tables, context, new, command.offsets)) is not None:
         return context.refuse(code)
     touched = bookings_in_the_way(tables, context, new, command.offsets)
     if (refusal := spaces.refusal_of_consent(context, touched, consent)) is not None:
         return refusal
     assignment, position = add(tables, context, new, command.offsets, actor_id)
-    spaces.settle(tables, context, actor_id, touched, consent)
+    spaces.resolve_affected(tables, context, actor_id, touched, consent)
     detail = ", ".join(filter(None, (new.id, spaces.describe(*spaces.counts_of(touched, consent), ""))))
     audit.record(tables, context.index, position, actor_id, "desk-assigned", new.user_id, detail)
     return Outcome("ok", context.index, position, assignment)
@@ -76,13 +76,13 @@ def import_assignments(
 ) -> Outcome:
     """Make all of these assignments, or none. One that there is already stays as it is."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not importing.is_sound(command):
+    if not importing.is_valid(command):
         return context.refuse("malformed")
     for zone, revision in zip(command.zones, command.base_revisions, strict=True):
         space = tables.spaces.by_id.get(zone.space_id)
         if space is None or space.revision != revision:
             return context.refuse("rules-changed")
-    words, position = importing.judge(tables, context, command), len(context.events)
+    words, position = importing.check_rows(tables, context, command), len(context.events)
     found = summary(words)
     if found.refused:
         return context.refuse("import-refused", details=found)
@@ -120,7 +120,7 @@ def end_assignment(
         return context.refuse("assignment-not-found")
     is_over = store.is_over(before, context.now_ms)
     if last_day == before.last_day or (is_over and not last_day):
-        return _answer(tables, context, len(context.events), before)
+        return _outcome_of(tables, context, len(context.events), before)
     if not last_day:
         after, freed_from = before, context.now_ms // CELL_MS
         position = ending.end_now(tables, context, before, actor_id)
@@ -137,7 +137,7 @@ def end_assignment(
     audit.record(tables, context.index, position, actor_id, "desk-unassigned", before.user_id, before.id)
     ending.offer_freed(tables, context, before, freed_from)
     serve_again(tables, context, before.user_id)
-    return _answer(tables, context, position, after)
+    return _outcome_of(tables, context, position, after)
 
 
 @rule(ReleaseDays, grows=False, attributed=False)
@@ -171,7 +171,7 @@ def reclaim_days(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         )
         offsets = tables.assignments.zones[before.space_id].offsets
         cells = day_start(offsets, first), day_start(offsets, last + 1)
-        if (code := seating.why_not_seated(tables, context, regained, *cells)) is not None:
+        if (code := seating.check_seating(tables, context, regained, *cells)) is not None:
             return context.refuse(code)
     return _set_released(tables, context, actor_id, before, after, (first, last), reclaimed=True)
 
@@ -221,7 +221,7 @@ def _set_released(
 ) -> Outcome:
     store = tables.assignments
     if after.released == before.released:
-        return _answer(tables, context, len(context.events), before)
+        return _outcome_of(tables, context, len(context.events), before)
     coming = days.within(after.released, store.today(after.space_id, context.now_ms), NO_END)
     if len(after.released) > MAX_RELEASES or days.are_too_many(coming):
         return context.refuse("too-many-releases")
@@ -241,10 +241,10 @@ def _set_released(
             tables, context, after, day_start(offsets, dates[0]), day_start(offsets, dates[1] + 1)
         )
         serve_again(tables, context, after.user_id)
-    return _answer(tables, context, position, after)
+    return _outcome_of(tables, context, position, after)
 
 
-def _answer(tables: Tables, context: ApplyContext, position: int, assignment: Assignment) -> Outcome:
+def _outcome_of(tables: Tables, context: ApplyContext, position: int, assignment: Assignment) -> Outcome:
     """Without the past released dates: an outcome is kept for a day."""
     today = tables.assignments.today(assignment.space_id, context.now_ms)
     coming = days.within(assignment.released, today, NO_END)

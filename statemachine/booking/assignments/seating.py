@@ -38,7 +38,7 @@ def seated_until(tables: Tables, desk: Assignment, space_id: str, start_cell: in
     return bits and start_cell + bits.bit_length()
 
 
-def why_not_seated(
+def check_seating(
     tables: Tables, context: ApplyContext, desk: Assignment, start_cell: int, end_cell: int
 ) -> Code | None:
     """Why the holder cannot have the desk in this time as well as the desks that they have booked."""

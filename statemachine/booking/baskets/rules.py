@@ -28,7 +28,7 @@ from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-ITEMS_SAY_WHAT_IS_LEFT = 2  # the version since when a refused item has all of its `Limit`
+ITEMS_REPORT_REMAINDER = 2  # the version since when a refused item has all of its `Limit`
 
 # say nothing about the place
 RESOLVE_AGAIN: tuple[Code, ...] = (
@@ -58,18 +58,18 @@ def book_all(
         decision.Request(user_id, item, for_user_id, pending_items=items[:place], trial=trial)
         for place, item in enumerate(items)
     ]
-    denials = [decision.decide(tables, context, request) for request in requests]
-    faults = [each[0] if each is not None and each[1] is None else None for each in denials]
+    violations = [decision.decide(tables, context, request) for request in requests]
+    faults = [each[0] if each is not None and each[1] is None else None for each in violations]
     for code in RESOLVE_AGAIN:
         if code in faults:
             return context.refuse(code)
     for fault in faults:
         if fault is not None:
             return _refusal(context, fault, [ItemResult(each or "ok") for each in faults])
-    for denial in denials:
-        if denial is not None:
-            results = [ItemResult("ok") if each is None else beyond(tables, each) for each in denials]
-            return _refusal(context, denial[0], results)
+    for violation in violations:
+        if violation is not None:
+            results = [ItemResult("ok") if each is None else beyond(tables, each) for each in violations]
+            return _refusal(context, violation[0], results)
     claimed = [claim(tables, item) for item in items]
     if not all(claimed):
         results = [ItemResult("ok")] * len(items)
@@ -108,12 +108,12 @@ def unclaim(tables: Tables, want: BookSeat) -> None:
     tables.occupancy.release(days, want.start_cell, end_of(want))
 
 
-def beyond(tables: Tables, denial: decision.Denial, booking: Booking | None = None) -> ItemResult:
+def beyond(tables: Tables, violation: decision.Violation, booking: Booking | None = None) -> ItemResult:
     """The result of a request that `decide` refuses; `booking` is the one that stays as it is."""
-    code, limit = denial
+    code, limit = violation
     if limit is None:
         return ItemResult(code, booking)
-    if tables.version < ITEMS_SAY_WHAT_IS_LEFT:
+    if tables.version < ITEMS_REPORT_REMAINDER:
         return ItemResult(code, booking, (), limit.value)
     return ItemResult(
         code, booking, (), limit.value, limit.until_ms, limit.next_cell, limit.left, limit.groups

@@ -38,7 +38,7 @@ def booking_for(tables: Tables, user_id: str, booking_id: str) -> Booking | None
     return booking
 
 
-def why_not_found(tables: Tables, booking_id: str) -> Code:
+def not_found_code(tables: Tables, booking_id: str) -> Code:
     """The refusal when `booking_for` finds nothing."""
     return (
         "not-live"

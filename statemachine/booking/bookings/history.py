@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import msgspec
 
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, StepKind
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, HistoryEntryKind
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -18,7 +18,7 @@ def note(
     context: ApplyContext,
     before: Booking,
     after: Booking,
-    kind: StepKind,
+    kind: HistoryEntryKind,
     by_user_id: str,
     reason: str = "",
 ) -> None:
@@ -31,58 +31,68 @@ def note(
             and before.status == "confirmed"
         ):
             return  # as the record will say
-        tables.bookings.add_step(_step(before, before.status, before.created_at_ms, before.user_id, ""))
-    tables.bookings.add_step(_step(after, kind, context.now_ms, by_user_id, reason))
+        tables.bookings.add_history_entry(
+            _history_entry(before, before.status, before.created_at_ms, before.user_id, "")
+        )
+    tables.bookings.add_history_entry(_history_entry(after, kind, context.now_ms, by_user_id, reason))
 
 
 def note_made(tables: Tables, booking: Booking, by_user_id: str) -> None:
     """Record who made a booking on someone's behalf."""
-    tables.bookings.add_step(_step(booking, booking.status, booking.created_at_ms, by_user_id, ""))
+    tables.bookings.add_history_entry(
+        _history_entry(booking, booking.status, booking.created_at_ms, by_user_id, "")
+    )
 
 
-def steps_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
+def history_of(tables: Tables, booking: Booking) -> tuple[BookingChange, ...]:
     """The history of a booking, oldest first."""
-    if steps := tables.bookings.steps_of(booking):
-        return steps
+    if entries := tables.bookings.history_of(booking):
+        return entries
     if booking.status in LIVE:
-        return (_step(booking, booking.status, booking.created_at_ms, booking.user_id, ""),)
-    confirmed = _step(booking, "confirmed", booking.created_at_ms, booking.user_id, "")
+        return (_history_entry(booking, booking.status, booking.created_at_ms, booking.user_id, ""),)
+    confirmed = _history_entry(booking, "confirmed", booking.created_at_ms, booking.user_id, "")
     made = msgspec.structs.replace(confirmed, revision="")
-    return made, _step(booking, booking.status, booking.cancelled_at_ms, booking.user_id, "")
+    return made, _history_entry(booking, booking.status, booking.cancelled_at_ms, booking.user_id, "")
 
 
 def is_checked_in(tables: Tables, booking: Booking) -> bool:
     """Whether the booking has a check-in for its current time."""
     undone = False  # the steps of a declined change do not count
-    for step in reversed(tables.bookings.steps_of(booking)):
-        if step.start_cell != booking.start_cell:
+    for history_entry in reversed(tables.bookings.history_of(booking)):
+        if history_entry.start_cell != booking.start_cell:
             if not undone:
                 return False
-        elif step.kind == "checked-in":
+        elif history_entry.kind == "checked-in":
             return True
         else:
-            undone = step.kind == "change-declined"
+            undone = history_entry.kind == "change-declined"
     return False
 
 
 def placed_at_ms(tables: Tables, booking: Booking) -> int:
     """When the booking got its present start."""
     at_ms = booking.created_at_ms
-    for step in reversed(tables.bookings.steps_of(booking)):
-        if step.start_cell != booking.start_cell:
+    for history_entry in reversed(tables.bookings.history_of(booking)):
+        if history_entry.start_cell != booking.start_cell:
             break
-        at_ms = step.at_ms
+        at_ms = history_entry.at_ms
     return at_ms
 
 
 def placing_step(tables: Tables, booking: Booking) -> BookingChange:
     """The step that gave a live booking its present seat and time."""
-    steps = steps_of(tables, booking)
-    moves = (step for step in reversed(steps) if step.kind in ("moved", "ended", "change-declined"))
-    return next(moves, steps[0])
+    entries = history_of(tables, booking)
+    moves = (
+        history_entry
+        for history_entry in reversed(entries)
+        if history_entry.kind in ("moved", "ended", "change-declined")
+    )
+    return next(moves, entries[0])
 
 
-def _step(booking: Booking, kind: StepKind, at_ms: int, by_user_id: str, reason: str) -> BookingChange:
+def _history_entry(
+    booking: Booking, kind: HistoryEntryKind, at_ms: int, by_user_id: str, reason: str
+) -> BookingChange:
     return BookingChange(
         booking.id,
         kind,

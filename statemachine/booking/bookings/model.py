@@ -8,7 +8,7 @@ from deskraft.statemachine.record import Record
 
 BookingStatus = Literal["confirmed", "cancelled", "released", "requested", "declined"]
 LIVE: tuple[BookingStatus, ...] = ("confirmed", "requested")  # the seat is taken
-StepKind = Literal[
+HistoryEntryKind = Literal[
     "confirmed",
     "promoted",
     "moved",
@@ -56,7 +56,7 @@ class BookingChange(Record, frozen=True):
     """One line of a booking's history: what became of it, by whom and why, and the place that it has had since."""
 
     booking_id: str
-    kind: StepKind
+    kind: HistoryEntryKind
     at_ms: int
     by_user_id: str  # empty: time did it
     reason: str

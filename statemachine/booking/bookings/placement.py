@@ -49,9 +49,9 @@ def validate_placement(
     booking_id = want.booking_id
     if not 0 < len(booking_id) <= MAX_ID_CHARS:
         return "malformed"
-    misfit = validate_slots(grid, space.slot_minutes, want.start_cell, want.slots)
-    if misfit is not None:
-        return misfit
+    violation = validate_slots(grid, space.slot_minutes, want.start_cell, want.slots)
+    if violation is not None:
+        return violation
     if (end_of(want) if begun else want.start_cell) * CELL_MS <= context.now_ms:
         return "past"
     return "duplicate-id" if new and booking_id in tables.bookings.by_id else None
@@ -113,7 +113,7 @@ def confirm(
     now_ms = context.now_ms
     due_ms = 0
     if tables.spaces.rules or tables.accounts.own_limits:
-        due_ms = policies.answer_due_ms(tables, by_user_id or user_id, user_id, want)
+        due_ms = policies.approval_due_ms(tables, by_user_id or user_id, user_id, want)
     if tables.waitlist.by_id:
         context.verdicts.pop(user_id, None)
         end_waits(tables, context, user_id, want)
@@ -133,7 +133,7 @@ def confirm(
     if tables.passes.accounts or tables.passes.payments:
         charge_new(tables, context, booking, want)
     if due_ms:
-        ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms))
+        request_approval(tables, context, booking, OpenRequest(booking.id, due_ms))
         context.record(BookingRequested(booking, now_ms, by_user_id))
         return booking
     if tables.check_ins.rules or tables.notifications.settings or tables.accounts.followers:
@@ -142,7 +142,7 @@ def confirm(
     return booking
 
 
-def ask_staff(tables: Tables, context: ApplyContext, booking: Booking, request: OpenRequest) -> None:
+def request_approval(tables: Tables, context: ApplyContext, booking: Booking, request: OpenRequest) -> None:
     """Staff has to approve a booking from now on, and will hear of it where that is wanted."""
     tables.requests.put(request)
     if request.approved is not None:

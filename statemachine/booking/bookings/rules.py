@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, policies
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, cancel_and_free, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, cancel_and_free, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking
 from deskraft.statemachine.booking.bookings.placement import (
     claim,
@@ -33,9 +33,9 @@ def book_seat(
     """Book a seat for the session's user or another; `begun` allows a slot that has begun. `State` has validated the session."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     request = decision.Request(user_id, command, for_user_id, begun=begun)
-    denial = decision.decide(tables, context, request)
-    if denial is not None:
-        return context.refuse(denial[0], details=denial[1])
+    violation = decision.decide(tables, context, request)
+    if violation is not None:
+        return context.refuse(violation[0], details=violation[1])
     if not claim(tables, command):
         alternatives = alternatives_to(tables, context, user_id, command, for_user_id)
         return context.refuse(conflict_reason(tables, command), alternatives)
@@ -56,7 +56,7 @@ def cancel_booking(
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, user_id, command.booking_id)
     if before is None:
-        return context.refuse(why_not_found(tables, command.booking_id))
+        return context.refuse(not_found_code(tables, command.booking_id))
     if before.status == "cancelled":
         return Outcome("ok", context.index, len(context.events), before)  # nothing changes the second time
     if command.revision not in ("", before.revision):
@@ -65,9 +65,9 @@ def cancel_booking(
         return context.refuse("booking-completed")
     if before.status not in LIVE:
         return context.refuse("booking-cancelled")
-    breach = policies.check_cancel_policy(tables, context, user_id, before)
-    if breach is not None:
-        return context.refuse(breach[0], details=breach[1])
+    violation = policies.check_cancel_policy(tables, context, user_id, before)
+    if violation is not None:
+        return context.refuse(violation[0], details=violation[1])
     position = len(context.events)
     booking = cancel_and_free(tables, context, before, user_id, command.reason)
     audit.record_for_another(tables, context, position, user_id, "booking-cancelled", booking)

@@ -13,7 +13,7 @@ from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import deadlines
 from deskraft.statemachine.booking.approval.held_places import may_check_in
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, release, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code, release
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.checkin.model import (
     BookingCheckedIn,
@@ -60,7 +60,7 @@ def check_in(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         tables, user_id, command.booking_id
     )
     if booking is None:
-        return context.refuse(why_not_found(tables, command.booking_id))
+        return context.refuse(not_found_code(tables, command.booking_id))
     if not may_check_in(tables, booking):
         return context.refuse("booking-requested" if booking.status == "requested" else "booking-cancelled")
     if booking.end_cell * CELL_MS <= context.now_ms:
@@ -98,7 +98,7 @@ def admit(tables: Tables, context: ApplyContext, booking: Booking, by_user_id: s
 
 
 @timer_handler(BOOKING_DUE)
-def nobody_came(tables: Tables, context: ApplyContext, booking_id: str) -> None:
+def release_no_show(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """Release a booking whose grace period has ended without a check-in, unless it ended during an outage."""
     if deadlines.restart_grace(tables, booking_id):
         return

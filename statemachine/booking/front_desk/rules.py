@@ -23,7 +23,7 @@ from deskraft.statemachine.accounts.users.model import ERASED, GUEST, BookingsEr
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings import rules as bookings
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.checkin import rules as checkin
 from deskraft.statemachine.booking.front_desk.model import BookFor, BookingNoted, WriteNote
@@ -58,8 +58,8 @@ def book_for(tables: Tables, context: ApplyContext, envelope: Envelope, command:
         user = tables.accounts.users.get(for_user_id)
         if user is None or not user.login_key:  # erased
             return context.refuse("user-not-found")
-        standing = tables.accounts.standings.get(user.id)
-        if standing is not None and standing.blocked_at_ms:
+        account_status = tables.accounts.statuses.get(user.id)
+        if account_status is not None and account_status.blocked_at_ms:
             return context.refuse("person-blocked")
     begun = is_staff if for_user_id else command.here
     outcome = bookings.book_seat(tables, context, envelope, want, for_user_id, begun=begun)
@@ -84,7 +84,7 @@ def write_note(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     booking = booking_for(tables, user_id, command.booking_id)
     if booking is None:
-        return context.refuse(why_not_found(tables, command.booking_id))
+        return context.refuse(not_found_code(tables, command.booking_id))
     if _are_too_long(command.note or "", command.subject or ""):
         return context.refuse("malformed")
     if command.subject is not None and booking.user_id != user_id:
@@ -112,7 +112,7 @@ def _are_too_long(*texts: str) -> bool:
 
 
 @timer_handler(GUEST_DUE)
-def forget_guest(tables: Tables, context: ApplyContext, booking_id: str) -> None:
+def purge_guest(tables: Tables, context: ApplyContext, booking_id: str) -> None:
     """The time for which the name of a guest is kept is over."""
     booking, is_history = tables.bookings.by_id[booking_id], tables.bookings.details[booking_id].is_history
     tables.bookings.erase(structs.replace(booking, user_id=ERASED, revision=context.revision))

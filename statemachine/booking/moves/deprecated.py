@@ -7,16 +7,16 @@ from deskraft.statemachine.accounts.users.model import GUEST
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.bookings.placement import (
-    ask_staff,
     claim,
     conflict_reason,
     end_of,
     end_waits,
     is_retired,
     notify_colleagues,
+    request_approval,
     validate_placement,
 )
 from deskraft.statemachine.booking.deprecated import check_booking_policy, free_places
@@ -35,7 +35,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, user_id, want.booking_id)
     if before is None:
-        return context.refuse(why_not_found(tables, want.booking_id))
+        return context.refuse(not_found_code(tables, want.booking_id))
     if before.user_id != user_id and not policies.may_act_for(tables, user_id, before.user_id, want.space_id):
         return context.refuse("forbidden")  # no rights in the target space
     stays = (before.space_id, before.start_cell, before.end_cell) == (
@@ -61,21 +61,21 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         fault = validate_placement(tables, context, want, new=False)
     if fault is not None:
         return context.refuse(fault)
-    breach = policies.check_cancel_policy(
+    violation = policies.check_cancel_policy(
         tables, context, user_id, before, instead=want
     ) or check_booking_policy(tables, context, user_id, want, leaving=before)
-    if breach is not None:
-        return context.refuse(breach[0], details=breach[1])
+    if violation is not None:
+        return context.refuse(violation[0], details=violation[1])
     days = tables.occupancy.seat(before.space_id, before.seat_id)
     assert days is not None, "a booking's seat does not go away"
     tables.occupancy.release(days, before.start_cell, before.end_cell)
     if not claim(tables, want):
         regained = tables.occupancy.claim(days, before.start_cell, before.end_cell)
         assert regained, "nothing happened in between"
-        asks = policies.whose_zones(tables, user_id, before.user_id, want.space_id)
-        return context.refuse(conflict_reason(tables, want), free_places(tables, asks, want))
+        requests = policies.whose_zones(tables, user_id, before.user_id, want.space_id)
+        return context.refuse(conflict_reason(tables, want), free_places(tables, requests, want))
     end_waits(tables, context, before.user_id, want)
-    due_ms = policies.answer_due_ms(tables, user_id, before.user_id, want, leaving=before)
+    due_ms = policies.approval_due_ms(tables, user_id, before.user_id, want, leaving=before)
     booking = Booking(
         before.id,
         want.space_id,
@@ -97,7 +97,7 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     tables.check_ins.drop_expected(booking.id)
     if due_ms:
         tables.notifications.drop_reminder(booking.id)
-        ask_staff(tables, context, booking, OpenRequest(booking.id, due_ms))
+        request_approval(tables, context, booking, OpenRequest(booking.id, due_ms))
     else:
         # Another seat at the same time keeps the check-in.
         if not (was_confirmed and stays_here):

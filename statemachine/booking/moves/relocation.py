@@ -25,9 +25,9 @@ from deskraft.statemachine.booking.bookings.model import (
     BookingAffected,
     BookingStatus,
     BookSeat,
-    StepKind,
+    HistoryEntryKind,
 )
-from deskraft.statemachine.booking.bookings.placement import ask_staff, is_retired, notify_colleagues
+from deskraft.statemachine.booking.bookings.placement import is_retired, notify_colleagues, request_approval
 from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
 from deskraft.statemachine.booking.passes.charging import charge_change
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
@@ -35,7 +35,7 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces import pending as pending_changes
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-_STEPS: dict[Cause, StepKind] = {"": "moved", "ended": "ended", "declined": "change-declined"}
+_STEPS: dict[Cause, HistoryEntryKind] = {"": "moved", "ended": "ended", "declined": "change-declined"}
 
 
 def relocate(
@@ -81,7 +81,7 @@ def relocate(
             begun = kept.start_cell * CELL_MS <= context.now_ms
             due_ms = min(due_ms, (kept.end_cell if begun else kept.start_cell) * CELL_MS)
         tables.notifications.drop_reminder(booking.id)
-        ask_staff(
+        request_approval(
             tables, context, booking, OpenRequest(booking.id, due_ms, approved=kept, approved_closed=closed)
         )
     else:

@@ -23,7 +23,7 @@ from deskraft.statemachine.booking.approval.held_places import (
     may_check_in,
     place_of,
 )
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import end_of, end_waits
 from deskraft.statemachine.booking.checkin.rules import admit
@@ -48,11 +48,11 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, actor_id, want.booking_id)
     if before is None:
-        return context.refuse(why_not_found(tables, want.booking_id))
+        return context.refuse(not_found_code(tables, want.booking_id))
     user_id = before.user_id
     if user_id != actor_id and not policies.may_act_for(tables, actor_id, user_id, want.space_id):
         return context.refuse("forbidden")  # no rights in the target space
-    if (fault := _why_over(context, before)) is not None:
+    if (fault := _check_not_over(context, before)) is not None:
         return context.refuse(fault)
     if before.revision != command.from_revision:
         return context.refuse("booking-changed")
@@ -61,13 +61,13 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return Outcome("ok", context.index, len(context.events), before)  # it is there already
     if replace(place, seat_id=before.seat_id) == place_of(before):
         want = at_its_time(before, want.seat_id, want.grid.rules_revision, want.grid.week)
-    standing = tables.accounts.standings.get(user_id)
-    if standing is not None and standing.blocked_at_ms and not policies.covers(before, want):
+    account_status = tables.accounts.statuses.get(user_id)
+    if account_status is not None and account_status.blocked_at_ms and not policies.covers(before, want):
         return context.refuse("person-blocked")
     request = decision.Request(actor_id, want, leaving=before)
-    denial = decision.decide(tables, context, request)
-    if denial is not None:
-        return context.refuse(denial[0], details=denial[1])
+    violation = decision.decide(tables, context, request)
+    if violation is not None:
+        return context.refuse(violation[0], details=violation[1])
     if (conflict := _conflict(tables, before, place)) is not None:
         return context.refuse(
             conflict, alternatives_to(tables, context, actor_id, want, user_id, leaving=before)
@@ -89,8 +89,8 @@ def end_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     before = booking_for(tables, actor_id, command.booking_id)
     if before is None:
-        return context.refuse(why_not_found(tables, command.booking_id))
-    if (fault := _why_over(context, before)) is not None:
+        return context.refuse(not_found_code(tables, command.booking_id))
+    if (fault := _check_not_over(context, before)) is not None:
         return context.refuse(fault)
     ran_ms = context.now_ms - before.start_cell * CELL_MS
     if ran_ms < 0:
@@ -109,7 +109,7 @@ def end_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     return Outcome("ok", context.index, position, booking)
 
 
-def _why_over(context: ApplyContext, booking: Booking) -> Code | None:
+def _check_not_over(context: ApplyContext, booking: Booking) -> Code | None:
     if booking.status not in LIVE:
         return "booking-cancelled"
     return "booking-completed" if booking.end_cell * CELL_MS <= context.now_ms else None
@@ -133,7 +133,9 @@ def _conflict(tables: Tables, booking: Booking, place: Alternative) -> Code | No
 
 def _due_ms(tables: Tables, actor_id: str, before: Booking, want: BookSeat) -> int:
     """The approval deadline of the new place; 0: none is needed. Shortening a request does not give staff more time."""
-    due_ms = policies.answer_due_ms(tables, actor_id, before.user_id, want, approved_booking(tables, before))
+    due_ms = policies.approval_due_ms(
+        tables, actor_id, before.user_id, want, approved_booking(tables, before)
+    )
     request = tables.requests.open.get(before.id)
     if request is not None and decision.only_gives_back(before, want):
         return min(due_ms, request.due_ms)

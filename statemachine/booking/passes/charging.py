@@ -16,7 +16,7 @@ from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.passes import prices
 from deskraft.statemachine.booking.passes.prices import Dues, Tariff
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
-from deskraft.statemachine.booking.policies import Breach
+from deskraft.statemachine.booking.policies import LimitViolation
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Limit
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -48,9 +48,9 @@ class Payer:
             () if isinstance(pending_items, Transaction) else pending_items
         )
         self.tariff = Tariff(tables, user_id, want.space_id)
-        self._known: dict[object, Breach | None] = {}
+        self._known: dict[object, LimitViolation | None] = {}
 
-    def breach(self, seat_id: str) -> Breach | None:
+    def check_seat(self, seat_id: str) -> LimitViolation | None:
         """`no-pass`, with what is needed and what is left in days or minutes; None when the seat can be paid for."""
         unit = self.tariff.unit_of(seat_id)
         if unit is None:
@@ -58,18 +58,18 @@ class Payer:
         # A change may need approval in some zones only.
         alike = unit, self._leaving and policies.zone_name(self._tables, self._want.space_id, seat_id)
         if alike not in self._known:
-            self._known[alike] = breach_of(
+            self._known[alike] = shortfall_violation(
                 self.try_to_pay(self._trial or Transaction(self._tables, self._context), seat_id)
             )
         return self._known[alike]
 
-    def breach_of_all(self, seat_ids: Iterable[str]) -> Breach | None:
+    def check_all_seats(self, seat_ids: Iterable[str]) -> LimitViolation | None:
         """The refusal of the first of these seats, if none of them can be paid for."""
         first = None
         for seat_id in seat_ids:
-            if (breach := self.breach(seat_id)) is None:
+            if (violation := self.check_seat(seat_id)) is None:
                 return None
-            first = first or breach
+            first = first or violation
         return first
 
     def try_to_pay(self, trial: Transaction, seat_id: str) -> Shortfall | None:
@@ -78,14 +78,16 @@ class Payer:
         want = BookSeat(was.booking_id, was.space_id, seat_id, was.start_cell, was.slots, was.grid)
         self._context.work += TRIAL_WORK * (1 + len(self._pending_items))
         for each in self._pending_items:
-            trial.settle("", user_id, _price(tables, user_id, each))
+            trial.charge_dues("", user_id, _price(tables, user_id, each))
         if leaving is None:
-            return trial.settle("", user_id, prices.price(self.tariff.unit_of(seat_id), want))
+            return trial.charge_dues("", user_id, prices.price(self.tariff.unit_of(seat_id), want))
         dues = prices.price_of_change(tables, self.tariff, leaving, want, self._context.now_ms)
-        waits = policies.answer_due_ms(
+        waits = policies.approval_due_ms(
             tables, self._actor_id, user_id, want, approved_booking(tables, leaving)
         )
-        return trial.settle(leaving.id, user_id, dues, prices.approved_dues(tables, leaving) if waits else ())
+        return trial.charge_dues(
+            leaving.id, user_id, dues, prices.approved_dues(tables, leaving) if waits else ()
+        )
 
 
 def payer_for(
@@ -103,7 +105,7 @@ def payer_for(
     return Payer(tables, context, actor_id, user_id, want, leaving, pending_items)
 
 
-def breach_of(shortfall: Shortfall | None) -> Breach | None:
+def shortfall_violation(shortfall: Shortfall | None) -> LimitViolation | None:
     """The refusal for a shortfall."""
     return None if shortfall is None else ("no-pass", Limit(shortfall.needed, left=shortfall.available))
 
@@ -112,21 +114,23 @@ def _price(tables: Tables, user_id: str, want: BookSeat) -> Dues:
     return prices.price(Tariff(tables, user_id, want.space_id).unit_of(want.seat_id), want)
 
 
-def _settle(tables: Tables, context: ApplyContext, booking: Booking, dues: Dues, approved: Dues = ()) -> None:
+def _charge_dues(
+    tables: Tables, context: ApplyContext, booking: Booking, dues: Dues, approved: Dues = ()
+) -> None:
     payment = tables.passes.payments.get(booking.id)
     if dues or payment is not None:
         transaction = Transaction(tables, context)
         user_id = (
             booking.user_id if payment is None else payment.user_id
         )  # an erasure anonymises the booking first
-        shortfall = transaction.settle(booking.id, user_id, dues, approved)
+        shortfall = transaction.charge_dues(booking.id, user_id, dues, approved)
         assert shortfall is None, "`decide` has seen that it can be paid for"
         transaction.commit()
 
 
 def charge_new(tables: Tables, context: ApplyContext, booking: Booking, want: BookSeat) -> None:
     """A booking or request has been made."""
-    _settle(tables, context, booking, _price(tables, booking.user_id, want))
+    _charge_dues(tables, context, booking, _price(tables, booking.user_id, want))
 
 
 def charge_change(
@@ -140,13 +144,13 @@ def charge_change(
     else:
         payment = tables.passes.payments.get(before.id)
         dues = approved if want is None or payment is None else prices.within(payment.dues, 0, want)
-    _settle(tables, context, before, dues, approved if waits else ())
+    _charge_dues(tables, context, before, dues, approved if waits else ())
 
 
 def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """A request has been approved, so it needs no place to fall back on."""
     if (payment := tables.passes.payments.get(booking.id)) is not None:
-        _settle(tables, context, booking, payment.dues)
+        _charge_dues(tables, context, booking, payment.dues)
 
 
 def charge_ended(tables: Tables, context: ApplyContext, before: Booking, ended: Booking) -> None:
@@ -161,4 +165,4 @@ def charge_ended(tables: Tables, context: ApplyContext, before: Booking, ended: 
         slots = -(-(context.now_ms - start_cell * CELL_MS) // (slot_cells * CELL_MS))
         was_used = used_cells(ended) > 0 or start_cell != before.start_cell
         kept = prices.within(kept, 0, start_cell + slots * slot_cells) if was_used else ()
-    _settle(tables, context, before, kept)
+    _charge_dues(tables, context, before, kept)

@@ -59,7 +59,7 @@ def price(unit: Unit | None, want: BookSeat) -> Dues:
     """The dues of a new booking."""
     start, end = policies.range_of(want)
     if unit == "day":
-        return tuple(Due(unit, want.space_id, *piece) for piece in _dates(want.grid, start, end))
+        return tuple(Due(unit, want.space_id, *chunk) for chunk in _dates(want.grid, start, end))
     return () if unit is None else (Due(unit, want.space_id, 0, start, end),)
 
 
@@ -116,9 +116,9 @@ def _dates(grid: DayGrid, start: int, end: int) -> tuple[tuple[int, int, int], .
         ]
         return next((edge for edge in edges if abs(edge - cell) <= _CLOCK_CHANGE_CELLS), cell)
 
-    pieces = []
+    chunks = []
     for days in range((start - monday) // CELLS_PER_DAY - 1, (end - monday) // CELLS_PER_DAY + 2):
         first, last = max(start, midnight(days)), min(end, midnight(days + 1))
         if first < last:
-            pieces.append((monday_ordinal + days, first, last))
-    return tuple(pieces)
+            chunks.append((monday_ordinal + days, first, last))
+    return tuple(chunks)

@@ -11,7 +11,7 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import Tables
 
 
-def forget_places(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
+def purge_places(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
     """Take the booking, space and date out of the next lines that were written before the cutoff cell of their space, unless the booking
     is still in the state. Returns whether the walk over the ledger is complete.
     """

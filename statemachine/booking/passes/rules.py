@@ -43,7 +43,7 @@ def adjust_passes(
     actor_id, items = envelope.scope, command.items
     if not policies.tends_some_desk(tables, actor_id):
         return context.refuse("forbidden")
-    if not 0 < len(items) <= MAX_IMPORTED or not all(map(_is_sound, items)):
+    if not 0 < len(items) <= MAX_IMPORTED or not all(map(_is_valid, items)):
         return context.refuse("malformed")
     is_single = len(items) == 1 and items[0].kind != "set"
     transaction = Transaction(tables, context)
@@ -81,7 +81,7 @@ def adjust_passes(
     )
 
 
-def _is_sound(item: Adjustment) -> bool:
+def _is_valid(item: Adjustment) -> bool:
     key, lot = item.key, item.lot
     return (
         bool(key.user_id) != bool(key.group_id)
@@ -98,7 +98,7 @@ def adjust(
     tables: Tables, context: ApplyContext, transaction: Transaction, actor_id: str, item: Adjustment
 ) -> LedgerLine | Code | None:
     """Make one adjustment in a transaction. Returns its line with the whole amount, why it cannot be made, or None if nothing changes."""
-    if (fault := _why_no_holder(tables, item.key)) is not None:
+    if (fault := _check_holder(tables, item.key)) is not None:
         return fault
     account, lot = transaction.open(item.key), item.lot
     same = next((each for each in account.lots if each.expires_on == lot.expires_on), None)
@@ -128,7 +128,7 @@ def adjust(
     return replace(transaction.lines[-1], amount=lot.amount)
 
 
-def _why_no_holder(tables: Tables, key: AccountKey) -> Code | None:
+def _check_holder(tables: Tables, key: AccountKey) -> Code | None:
     if key.group_id:
         return None if key.group_id in tables.accounts.groups else "unknown-group"
     user = tables.accounts.users.get(key.user_id)

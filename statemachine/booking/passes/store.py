@@ -101,7 +101,7 @@ class PassStore:
             if not self.lines_of[holder]:
                 del self.lines_of[holder]
 
-    def forget(self, user_id: str = "", group_id: str = "") -> int:
+    def purge(self, user_id: str = "", group_id: str = "") -> int:
         """Drop a holder's accounts and lines, and take a user out of their groups' lines. Returns the number of lines."""
         for unit in UNITS:
             if self.accounts.pop(key := AccountKey(user_id, group_id, unit), None) is not None:

@@ -106,7 +106,7 @@ class Transaction:
         """Take some or all of one of an account's lots."""
         return self.add(account, replace(lot, amount=-lot.amount), kind, **facts)
 
-    def settle(
+    def charge_dues(
         self, booking_id: str, user_id: str, dues: tuple[Due, ...], approved_dues: tuple[Due, ...] = ()
     ) -> Shortfall | None:
         """Charge or refund the difference between what a booking has paid and these dues. With a shortfall, nothing is charged.

@@ -8,23 +8,23 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms import notices, quotas
 from deskraft.statemachine.booking.rooms.limits import capacity_of
 from deskraft.statemachine.booking.rooms.model import Attendee, ImportedMeeting, Meeting
-from deskraft.statemachine.booking.rooms.rules import are_sound, may_attend
+from deskraft.statemachine.booking.rooms.rules import are_valid, may_attend
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-def is_sound(meeting: ImportedMeeting) -> bool:
+def is_valid(meeting: ImportedMeeting) -> bool:
     """Whether a node may have sent it."""
     numbers = range(len(meeting.invitees))
     return (
         0 < len(numbers) >= len(meeting.declined)
-        and are_sound(meeting.invitees)
+        and are_valid(meeting.invitees)
         and all(each in numbers for each in meeting.declined)
     )
 
 
-def misfit(tables: Tables, meeting: ImportedMeeting, space_id: str, seat_id: str) -> Code | None:
+def check_fit(tables: Tables, meeting: ImportedMeeting, space_id: str, seat_id: str) -> Code | None:
     """Why the seat of an upcoming booking cannot hold them."""
     capacity = capacity_of(tables, space_id, seat_id)
     if not capacity:
@@ -59,7 +59,7 @@ def enter(tables: Tables, context: ApplyContext, booking: Booking, meeting: Impo
         if is_due and each.user_id:
             notices.notify(tables, context, booking, attendee, "invited")
         attendees.append(attendee)
-    told, forget_ms = notices.announced(tables, booking), notices.forget_at_ms(booking)
+    announced, purge_ms = notices.announced(tables, booking), notices.forget_at_ms(booking)
     notices.store(
-        tables, context, Meeting(booking.id, tuple(attendees), len(attendees), "en", told, forget_ms)
+        tables, context, Meeting(booking.id, tuple(attendees), len(attendees), "en", announced, purge_ms)
     )

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from deskraft.statemachine.booking.approval.held_places import approved_place, place_of
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
-from deskraft.statemachine.booking.policies import Breach, range_of
+from deskraft.statemachine.booking.policies import LimitViolation, range_of
 from deskraft.statemachine.record import CELL_MINUTES
 from deskraft.statemachine.spaces.spaces.model import Limit, SeatDetails
 from deskraft.statemachine.store.occupancy import SeatDays, cells_between
@@ -50,7 +50,7 @@ def cells_near_bookings(days: SeatDays, start_cell: int, end_cell: int, gap: int
     return bits & ((1 << end_cell - start_cell) - 1)
 
 
-def move_breach(tables: Tables, booking: Booking, want: BookSeat) -> Breach | None:
+def check_move(tables: Tables, booking: Booking, want: BookSeat) -> LimitViolation | None:
     """Why a booking cannot take another seat, whoever moves it: a room is no desk, and it must hold the attendees."""
     if (booking.space_id, booking.seat_id) == (want.space_id, want.seat_id):
         return None
@@ -62,9 +62,9 @@ def move_breach(tables: Tables, booking: Booking, want: BookSeat) -> Breach | No
     return None
 
 
-def gap_breach(
+def check_gap(
     tables: Tables, want: BookSeat, leaving: Booking | None, pending_items: Sequence[BookSeat]
-) -> Breach | None:
+) -> LimitViolation | None:
     """Whether the time that a booking gains comes too close to another booking of the room. An overlap is left to occupancy."""
     gap = gap_cells(tables, want.space_id, want.seat_id)
     days = tables.occupancy.seat(want.space_id, want.seat_id)

@@ -93,7 +93,7 @@ def _count_mail(
     limit = MAX_ADDRESSES_PER_DAY
     if not sender_id and tables.version >= SHARES_VERSION:  # an update, which may add a row for each guest
         sender, limit = address_consent.mailbox_of(f"{booking.user_id}@updates"), MAX_GUEST_UPDATES_PER_DAY
-    if address_consent.obstacle(tables, "", address, network, now_ms) is not None:
+    if address_consent.check_can_mail(tables, "", address, network, now_ms) is not None:
         return False
     if address_consent.spent_until_ms(tables, sender, limit, now_ms):
         return False
@@ -126,7 +126,7 @@ def announce(tables: Tables, context: ApplyContext, booking_id: str) -> None:
         for at, each in enumerate(attendees):
             if each.status == "invited" and (each.user_id or not only_title):
                 attendees[at] = notify(tables, context, booking, each, notice)
-    forget_ms = forget_at_ms(booking)
+    purge_ms = forget_at_ms(booking)
     if booking.user_id == ERASED:
         # Only what is needed to mail the cancellations stays, and briefly.
         is_news = before.status in LIVE and booking.status not in LIVE
@@ -135,11 +135,9 @@ def announce(tables: Tables, context: ApplyContext, booking_id: str) -> None:
             for each, was in zip(attendees, meeting.attendees, strict=True)
             if is_news and (each.user_id or was.mailed)
         ]
-        forget_ms = context.now_ms + (ORPHANED_MEETING_KEPT_MS if attendees else 0)
+        purge_ms = context.now_ms + (ORPHANED_MEETING_KEPT_MS if attendees else 0)
         tables.accounts.note_forgotten_guests(context.now_ms)
-    meeting = replace(
-        meeting, attendees=tuple(attendees), announced=now, forget_at_ms=forget_ms, changed_ms=0
-    )
+    meeting = replace(meeting, attendees=tuple(attendees), announced=now, forget_at_ms=purge_ms, changed_ms=0)
     store(tables, context, meeting)
 
 

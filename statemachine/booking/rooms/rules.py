@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users.model import GUEST
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, why_not_found
+from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import missing_place
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
@@ -84,7 +84,7 @@ def refusal_of_meetings(
         )
         if fault is not None:
             return context.refuse(fault)
-    if fault := _why_not_invited(tables, context, invitations, organiser_id, None, len(wants)):
+    if fault := _check_invitees(tables, context, invitations, organiser_id, None, len(wants)):
         return context.refuse(fault)
     capacity = min(capacity_of(tables, want.space_id, want.seat_id) for want in wants)
     if not capacity:
@@ -105,9 +105,9 @@ def set_attendees(
     actor_id, invitations = envelope.scope, command.invitations
     booking = booking_for(tables, actor_id, command.booking_id)
     if booking is None:
-        return context.refuse(why_not_found(tables, command.booking_id))
+        return context.refuse(not_found_code(tables, command.booking_id))
     meeting = tables.meetings.by_booking.get(booking.id)
-    fault = _why_over(context, booking) or _why_not_invited(
+    fault = _check_not_over(context, booking) or _check_invitees(
         tables, context, invitations, booking.user_id, meeting
     )
     if fault is not None:
@@ -164,7 +164,7 @@ def _decline(
         return context.refuse("booking-not-found")
     booking, position = tables.bookings.by_id[meeting.booking_id], len(context.events)
     if attendee.status == "invited":
-        if (fault := _why_over(context, booking)) is not None:
+        if (fault := _check_not_over(context, booking)) is not None:
             return context.refuse(fault)
         context.record(AttendeeDeclined(booking, attendee.user_id, attendee.number, context.now_ms))
         declined = notices.notify(tables, context, booking, replace(attendee, status="declined"), "cancelled")
@@ -173,7 +173,7 @@ def _decline(
     return Outcome("ok", context.index, position, booking)
 
 
-def _why_over(context: ApplyContext, booking: Booking) -> Code | None:
+def _check_not_over(context: ApplyContext, booking: Booking) -> Code | None:
     if booking.status not in LIVE:
         return "booking-cancelled"
     return "booking-completed" if booking.end_cell * CELL_MS <= context.now_ms else None
@@ -189,17 +189,17 @@ def _listed(meeting: Meeting | None) -> dict[tuple[str, str, str], Attendee]:
     return {identity_of(each): each for each in attendees if each.status != "removed"}
 
 
-def _is_sound(invitee: Invitee) -> bool:
+def _is_valid(invitee: Invitee) -> bool:
     if invitee.user_id:
         return not (invitee.name or invitee.email)
     return 0 < len(invitee.name) <= MAX_GUEST_CHARS and (not invitee.email or is_address(invitee.email))
 
 
-def are_sound(invitees: Sequence[Invitee]) -> bool:
+def are_valid(invitees: Sequence[Invitee]) -> bool:
     """Whether a node may have sent this list."""
     return (
         len(invitees) <= MAX_ATTENDEES
-        and all(map(_is_sound, invitees))
+        and all(map(_is_valid, invitees))
         and len(set(map(identity_of, invitees))) == len(invitees)
     )
 
@@ -210,7 +210,7 @@ def may_attend(tables: Tables, user_id: str) -> bool:
     return user is not None and bool(user.login_key) and user_id not in tables.accounts.services
 
 
-def _why_not_invited(
+def _check_invitees(
     tables: Tables,
     context: ApplyContext,
     invitations: Invitations,
@@ -220,7 +220,7 @@ def _why_not_invited(
 ) -> Code | None:
     """Why they cannot be put on so many lists. An erased, blocked or service account is refused as an unknown one is."""
     invitees, accounts = invitations.invitees, tables.accounts
-    if not are_sound(invitees) or len(invitations.network) > MAX_ID_CHARS:
+    if not are_valid(invitees) or len(invitations.network) > MAX_ID_CHARS:
         return "malformed"
     context.work += 10 * len(invitees)
     known = _listed(meeting)
@@ -229,8 +229,8 @@ def _why_not_invited(
     for user_id in filter(None, (each.user_id for each in new)):
         if user_id == organiser_id:
             return "malformed"
-        standing = accounts.standings.get(user_id)
-        if not may_attend(tables, user_id) or (standing is not None and standing.blocked_at_ms):
+        account_status = accounts.statuses.get(user_id)
+        if not may_attend(tables, user_id) or (account_status is not None and account_status.blocked_at_ms):
             return "user-not-found"
         if not quotas.can_list_member(tables, holder_id, user_id, lists):
             return "too-many-meetings"

@@ -33,9 +33,9 @@ class Usage:
 class MeetingStore:
     """Each meeting has one timer: for notifying its attendees of a change, or else for deleting it."""
 
-    def __init__(self, timers: Timers, standings: Mapping[str, AccountStatus]) -> None:
+    def __init__(self, timers: Timers, statuses: Mapping[str, AccountStatus]) -> None:
         self._timers = timers
-        self._standings = standings
+        self._statuses = statuses
         self.by_booking: dict[str, Meeting] = {}
         # Derived from here on.
         self.by_member: dict[str, set[str]] = {}  # booking ids; no member has an empty set
@@ -74,7 +74,7 @@ class MeetingStore:
             self._count(meeting, 1)
         self._set_timer(meeting)
 
-    def note_standing(self, user_id: str) -> int:
+    def note_account_status(self, user_id: str) -> int:
         """Call after a user may have been blocked or unblocked. Returns the number of counts that this changed."""
         usage = self.usage.get(user_id)
         if usage is None or self._is_blocked(user_id) == (user_id in self.blocked):
@@ -84,8 +84,8 @@ class MeetingStore:
         return len(usage.lists)
 
     def _is_blocked(self, user_id: str) -> bool:
-        standing = self._standings.get(user_id)
-        return standing is not None and standing.blocked_at_ms > 0
+        account_status = self._statuses.get(user_id)
+        return account_status is not None and account_status.blocked_at_ms > 0
 
     def _count(self, meeting: Meeting, sign: int) -> None:
         if not meeting.attendees:
@@ -93,7 +93,7 @@ class MeetingStore:
         organiser_id = self.organisers[meeting.booking_id]
         if organiser_id not in self.usage:
             self.usage[organiser_id] = Usage()
-            self.note_standing(organiser_id)
+            self.note_account_status(organiser_id)
         lists = [(attendee.user_id, 1) for attendee in meeting.attendees if attendee.user_id]
         self.usage[organiser_id].add(len(meeting.attendees), lists, sign)
         if organiser_id in self.blocked:

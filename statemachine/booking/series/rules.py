@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, on_behalf, policies
 from deskraft.statemachine.booking.approval.model import AnswerRequest
-from deskraft.statemachine.booking.approval.rules import answer_request
+from deskraft.statemachine.booking.approval.rules import decide_request
 from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
 from deskraft.statemachine.booking.baskets.rules import (
     RESOLVE_AGAIN,
@@ -84,9 +84,9 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
     user_id = tables.accounts.sessions[envelope.session_id].user_id
     owner_id = command.user_id or user_id
     if (
-        obstacle := on_behalf.why_not_for(tables, user_id, owner_id, (item.space_id for item in items))
+        violation := on_behalf.check_on_behalf(tables, user_id, owner_id, (item.space_id for item in items))
     ) is not None:
-        return context.refuse(obstacle)
+        return context.refuse(violation)
     for_user_id = "" if owner_id == user_id else owner_id
     if for_user_id and command.subject:
         return context.refuse("forbidden")
@@ -148,9 +148,9 @@ def _book_item(
 ) -> ItemResult:
     """Take one place if it is to be had; what became of it."""
     request = decision.Request(user_id, item, for_user_id)
-    denial = decision.decide(tables, context, request)
-    if denial is not None:
-        return beyond(tables, denial)
+    violation = decision.decide(tables, context, request)
+    if violation is not None:
+        return beyond(tables, violation)
     if not claim(tables, item):
         later = tables.version >= policies.DECISION_VERSION
         alternatives = () if later else alternatives_to(tables, context, user_id, item, for_user_id)
@@ -203,7 +203,7 @@ def _may_manage(tables: Tables, user_id: str, series: Series) -> bool:
 
 
 @rule(AnswerSeries, grows=False, bulk=True, attributed=False)
-def answer_series(
+def decide_series(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AnswerSeries
 ) -> Outcome:
     """Answer every open request of a series, as staff. The result lists those that this command answered."""
@@ -219,7 +219,7 @@ def answer_series(
     for booking_id in series.booking_ids:
         if booking_id in tables.requests.open:
             answer = AnswerRequest(booking_id, command.approved, command.reason)
-            outcome = answer_request(tables, context, envelope, answer)
+            outcome = decide_request(tables, context, envelope, answer)
             results.append(ItemResult(outcome.code, tables.bookings.by_id[booking_id]))
     position = len(context.events) - any(each.code == "ok" for each in results)
     return Outcome("ok", context.index, position, BasketResult(tuple(results)))
@@ -231,9 +231,9 @@ def _given_up(
     """Cancel the bookings that policy still allows to be cancelled; the outcome lists all of them."""
     results: list[ItemResult] = []
     for before in bookings:
-        breach = policies.check_cancel_policy(tables, context, user_id, before)
-        if breach is not None:
-            results.append(ItemResult(breach[0], before))
+        violation = policies.check_cancel_policy(tables, context, user_id, before)
+        if violation is not None:
+            results.append(ItemResult(violation[0], before))
         else:
             position = len(context.events)
             results.append(ItemResult("ok", cancel_and_free(tables, context, before, user_id, reason)))

@@ -23,8 +23,8 @@ def displace_blocked(tables: Tables, context: ApplyContext, *queues: tuple[Seque
         context.work += len(entry_ids) // ENTRIES_PER_WORK
         for entry_id in reversed(entry_ids):
             entry = tables.waitlist.by_id[entry_id]
-            standing = tables.accounts.standings.get(entry.user_id)
-            if standing is not None and standing.blocked_at_ms:
+            account_status = tables.accounts.statuses.get(entry.user_id)
+            if account_status is not None and account_status.blocked_at_ms:
                 displaced[entry_id] = entry
                 if len(displaced) >= excess:
                     break

@@ -119,7 +119,7 @@ class WaitingEnded(Record, frozen=True, tag="waiting-ended"):
 
 
 def rivals(one: WaitlistEntry, other: WaitlistEntry) -> bool:
-    """Whether the two could compete for one free place, judged without the seats: their attributes may differ."""
+    """Whether the two could compete for one free place, checked without the seats: their attributes may differ."""
     seats = (one.want.seat_id, other.want.seat_id)
     return (
         one.want.space_id == other.want.space_id

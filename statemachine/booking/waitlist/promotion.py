@@ -1,6 +1,6 @@
 """Gives one waitlist entry a seat. Who is tried, and when, is decided in `rules.py`.
 
-All that does not depend on the seat is judged once for an entry, and the verdict is reused until the command ends or the user's
+All that does not depend on the seat is checked once for an entry, and the verdict is reused until the command ends or the user's
 bookings change. Only a seat's zone is checked for each seat. The verdict on a room is not reused: its gap depends on others' bookings.
 """
 
@@ -63,8 +63,10 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
     current = tables.waitlist.by_id.get(waiter.id)
     if current is None or current.status != "waiting":
         return False  # served or ended in this very entry
-    standing = tables.accounts.standings.get(waiter.user_id)
-    if (standing is not None and standing.blocked_at_ms > 0) or want.booking_id in tables.bookings.by_id:
+    account_status = tables.accounts.statuses.get(waiter.user_id)
+    if (
+        account_status is not None and account_status.blocked_at_ms > 0
+    ) or want.booking_id in tables.bookings.by_id:
         return False
     end_cell = waiter.end_cell
     verdict = None
@@ -84,22 +86,22 @@ def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat
         verdict = verdict or _verdict(tables, context, waiter, seat_id)
         if not verdict.valid:
             return False
-        if verdict.breach is not None and tables.version >= BOUNDED_VERSION:
+        if verdict.violation is not None and tables.version >= BOUNDED_VERSION:
             # It holds at every seat, so zones matter only once it is over, and then the entry is tried again.
-            _postpone(tables, waiter, verdict.breach.until_ms)
+            _postpone(tables, waiter, verdict.violation.until_ms)
             return False
-        breach = decision.seat_breach(tables, context, verdict.closed_zones, want, seat_id)
-        if breach is not None:
-            _postpone(tables, waiter, breach[1].until_ms)
-        elif verdict.breach is None:
-            if payer is not None and payer.breach(seat_id) is not None:
+        violation = decision.check_seat(tables, context, verdict.closed_zones, want, seat_id)
+        if violation is not None:
+            _postpone(tables, waiter, violation[1].until_ms)
+        elif verdict.violation is None:
+            if payer is not None and payer.check_seat(seat_id) is not None:
                 if payer.tariff.everywhere:
                     return False  # every other seat would end here too
                 continue
             _book(tables, context, waiter, with_seat(want, seat_id))
             return True
         else:
-            _postpone(tables, waiter, verdict.breach.until_ms)
+            _postpone(tables, waiter, verdict.violation.until_ms)
             if not verdict.closed_zones:
                 return False  # every other seat would end here too
     return False
@@ -117,10 +119,10 @@ def _verdict(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, liste
         want = waiter.want
         context.work += VERDICT_WORK + len(want.grid.windows) // 4
         request = decision.Request(waiter.user_id, with_seat(want, listed_seat_id), any_seat=True)
-        denial = decision.decide(tables, context, request)
-        if denial is None or denial[1] is not None:
+        violation = decision.decide(tables, context, request)
+        if violation is None or violation[1] is not None:
             closed = policies.closed_zones(tables, waiter.user_id, want.space_id)
-            verdict = Verdict(True, closed, None if denial is None else denial[1])
+            verdict = Verdict(True, closed, None if violation is None else violation[1])
         else:
             verdict = Verdict(False, {}, None)
         known[waiter.id] = verdict
@@ -141,7 +143,7 @@ def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: Bo
     booking = confirm(tables, context, waiter.user_id, want)
     place = (booking.space_id, booking.seat_id, booking.start_cell, booking.end_cell)
     reason = f"waited as {waiter.id}"
-    tables.bookings.add_step(
+    tables.bookings.add_history_entry(
         BookingChange(
             booking.id, "promoted", context.now_ms, waiter.user_id, reason, *place, booking.revision
         )

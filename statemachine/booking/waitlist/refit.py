@@ -39,7 +39,7 @@ def line_of(tables: Tables, space_id: str) -> list[WaitlistEntry]:
     return [tables.waitlist.by_id[each.waiter_id] for each in queued]
 
 
-def are_windows_sound(windows: Windows) -> bool:
+def are_windows_valid(windows: Windows) -> bool:
     """Whether a node may have sent these."""
     at = -1
     for first, count in windows:

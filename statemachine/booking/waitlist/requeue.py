@@ -40,7 +40,7 @@ def was_declined(tables: Tables, waiter: WaitlistEntry, want: BookSeat) -> bool:
     """Whether a place would only be another request of the kind that this entry was refused."""
     if want.seat_id not in waiter.declined_seats and len(waiter.declined_seats) < MAX_DECLINED_SEATS:
         return False
-    return bool(policies.answer_due_ms(tables, waiter.user_id, waiter.user_id, want))
+    return bool(policies.approval_due_ms(tables, waiter.user_id, waiter.user_id, want))
 
 
 def wait_again(tables: Tables, context: ApplyContext, promoted: WaitlistEntry, declined: Booking) -> None:

@@ -59,7 +59,7 @@ from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.shares import SHARES_VERSION
-from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_sound
+from deskraft.statemachine.spaces.spaces.seat_fields import are_conditions_valid
 from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import POSTPONED_DUE, WAITER_DUE
@@ -81,18 +81,18 @@ def join_waitlist(
     want = command.want
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     user_id = command.user_id or actor_id  # whose limits apply, now and when a seat comes free
-    fault = on_behalf.why_not_for(tables, actor_id, user_id, (want.space_id,)) or conceal(
+    fault = on_behalf.check_on_behalf(tables, actor_id, user_id, (want.space_id,)) or conceal(
         tables, _validate_join(tables, context, command), want, actor_id, user_id
     )
     if fault is not None:
         return context.refuse(fault)
     seat_id = want.seat_id or tables.spaces.some_desk(tables.spaces.by_id[want.space_id])
     request = decision.Request(
-        user_id, with_seat(want, seat_id), any_seat=not want.seat_id, asker_id=actor_id
+        user_id, with_seat(want, seat_id), any_seat=not want.seat_id, requester_id=actor_id
     )
-    denial = decision.decide(tables, context, request)
-    if denial is not None:
-        code, limit = denial
+    violation = decision.decide(tables, context, request)
+    if violation is not None:
+        code, limit = violation
         if limit is None or code in _NEVER or (code == "reserved" and not limit.until_ms):
             return context.refuse(code, details=limit)
     waiter = WaitlistEntry(
@@ -168,7 +168,7 @@ def _validate_join(tables: Tables, context: ApplyContext, command: JoinWaitlist)
     if fault is not None:
         return fault
     rules = tables.spaces.rules.get(want.space_id)
-    if not are_conditions_sound(() if rules is None else rules.seat_fields, command.conditions):
+    if not are_conditions_valid(() if rules is None else rules.seat_fields, command.conditions):
         return "malformed"
     return "duplicate-id" if command.waiter_id in tables.waitlist.by_id else None
 
@@ -226,7 +226,7 @@ def leave_waitlist(
     return Outcome("ok", context.index, position, waiter)
 
 
-def forget_user(tables: Tables, context: ApplyContext, user_id: str) -> None:
+def purge_user(tables: Tables, context: ApplyContext, user_id: str) -> None:
     """Remove all of a user's waitlist entries, on account erasure."""
     for waiter_id in tuple(tables.waitlist.by_user.get(user_id, ())):
         waiter = tables.waitlist.by_id[waiter_id]

@@ -10,22 +10,22 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Space, SpaceCreated
-from deskraft.statemachine.spaces.spaces.rules import is_space_sound
+from deskraft.statemachine.spaces.spaces.rules import is_space_valid
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.validation import is_text, is_user_sound
+from deskraft.statemachine.validation import is_text, is_user_valid
 
 
 # Allowed on full disks: without it nobody could log in and see what is wrong.
 @rule(BirthCluster, session=False, grows=False)
-def birth_cluster(
+def bootstrap_cluster(
     tables: Tables, context: ApplyContext, _envelope: Envelope, command: BirthCluster
 ) -> Outcome:
     """The administrator and the first spaces, once."""
-    if tables.born:
+    if tables.bootstrapped:
         return context.refuse("already-born")
-    if not is_user_sound(command.admin_id, command.admin_login, command.admin_login_key):
+    if not is_user_valid(command.admin_id, command.admin_login, command.admin_login_key):
         return context.refuse("malformed")
-    if not is_text(command.admin_password_hash) or not _are_spaces_sound(command.spaces):
+    if not is_text(command.admin_password_hash) or not _are_spaces_valid(command.spaces):
         return context.refuse("malformed")
     admin = User(
         command.admin_id,
@@ -52,12 +52,12 @@ def birth_cluster(
         tables.put_space(space)
         context.record(SpaceCreated(space, context.now_ms))
     tables.note_unused_spaces()
-    tables.born = True
+    tables.bootstrapped = True
     position = context.record(ClusterBorn(admin.id, context.now_ms))
     return Outcome("ok", context.index, position, admin)
 
 
-def _are_spaces_sound(spaces: tuple[NewSpace, ...]) -> bool:
+def _are_spaces_valid(spaces: tuple[NewSpace, ...]) -> bool:
     if not 0 < len(spaces) <= MAX_SPACES or len({space.id for space in spaces}) != len(spaces):
         return False
-    return all(is_space_sound(space) for space in spaces)
+    return all(is_space_valid(space) for space in spaces)

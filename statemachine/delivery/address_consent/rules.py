@@ -40,7 +40,7 @@ ROWS_BESIDE = 50_000  # beyond MAX_CODE_ROWS, for what is counted without a mail
 _HASH_BYTES = 16
 
 
-class Obstacle(NamedTuple):
+class Violation(NamedTuple):
     """Why no code is mailed, and the log time at which that ends; 0: unknown."""
 
     code: Code
@@ -65,26 +65,26 @@ def is_address(text: str) -> bool:
     )
 
 
-def obstacle(tables: Tables, user_id: str, address: str, network: str, now_ms: int) -> Obstacle | None:
+def check_can_mail(tables: Tables, user_id: str, address: str, network: str, now_ms: int) -> Violation | None:
     """Why a code cannot be mailed to an address for this user and network ("": unknown); None if it can."""
     mailbox = mailbox_of(address)
     declined = tables.notifications.declined.get(mailbox)
     if declined is not None and declined.at_ms + DECLINED_MS > now_ms:
-        return Obstacle("address-declined", declined.at_ms + DECLINED_MS)
+        return Violation("address-declined", declined.at_ms + DECLINED_MS)
     settings = tables.notifications.settings.get(user_id)
     if settings is not None and settings.asked >= MAX_ADDRESSES_PER_DAY:
         until_ms = settings.asked_since_ms + DAY_MS
         if until_ms > now_ms:
-            return Obstacle("too-many-addresses", until_ms)
+            return Violation("too-many-addresses", until_ms)
     limits: tuple[tuple[str, int, Code], ...] = (
         (mailbox, MAX_CODES_PER_ADDRESS, "too-many-codes"),
         (network, MAX_CODES_PER_NETWORK, "too-many-from-network"),
     )
     for key, limit, code in limits:
         if until_ms := spent_until_ms(tables, key, limit, now_ms):
-            return Obstacle(code, until_ms)
+            return Violation(code, until_ms)
     if len(tables.notifications.codes_asked) >= MAX_CODE_ROWS:
-        return Obstacle("too-many-notifications", 0)
+        return Violation("too-many-notifications", 0)
     return None
 
 

@@ -34,9 +34,9 @@ def notify(tables: Tables, context: ApplyContext, name: str) -> None:
 
 def may_see_bookings(tables: Tables, user_id: str, colleague_id: str, space_id: str) -> bool:
     """Whether a user may see a colleague's bookings in a space."""
-    standing = tables.accounts.standings.get(user_id)
+    account_status = tables.accounts.statuses.get(user_id)
     return (
-        not (standing is not None and standing.blocked_at_ms)
+        not (account_status is not None and account_status.blocked_at_ms)
         and is_shown(tables, colleague_id, user_id)
         and not _is_anonymous(tables, space_id)
     )
@@ -83,7 +83,7 @@ def _notify_staff(tables: Tables, context: ApplyContext, space_id: str) -> None:
         return
     context.work += len(approvers) // 4
     for user_id in [
-        each for each in approvers if each in accounts.standings or each in accounts.administrators
+        each for each in approvers if each in accounts.statuses or each in accounts.administrators
     ]:
         if is_staff(tables, user_id, space_id):
             context.record(RequestsWaiting(space_id, user_id, waiting, context.now_ms))

@@ -97,7 +97,7 @@ def set_notifications(
 ) -> Outcome:
     """Set the user's notification preferences. Repeating an unconfirmed address requests another code."""
     user_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not _is_sound(command):
+    if not _is_valid(command):
         return context.refuse("malformed")
     before = tables.notifications.settings.get(user_id)
     if before is None:
@@ -105,12 +105,14 @@ def set_notifications(
             return context.refuse("too-many-notifications")
         before = Notifications(user_id, "", command.language, (), 0, False, 0, 0, "")
     confirmed = before.confirmed and before.address == command.address
-    asks = bool(command.address) and not confirmed
+    requests = bool(command.address) and not confirmed
     asked, since_ms = before.asked, before.asked_since_ms
-    if asks:
-        obstacle = address_consent.obstacle(tables, user_id, command.address, command.network, context.now_ms)
-        if obstacle is not None:
-            return context.refuse(obstacle.code)
+    if requests:
+        violation = address_consent.check_can_mail(
+            tables, user_id, command.address, command.network, context.now_ms
+        )
+        if violation is not None:
+            return context.refuse(violation.code)
         if context.now_ms - since_ms >= address_consent.DAY_MS:
             asked, since_ms = 0, context.now_ms
         asked += 1
@@ -137,7 +139,7 @@ def set_notifications(
         tables.notifications.remind_all(
             [booking for booking in upcoming if booking.status == "confirmed"], context.now_ms
         )
-    position = context.record(NotificationsSet(user_id, asks, context.now_ms))
+    position = context.record(NotificationsSet(user_id, requests, context.now_ms))
     if tables.version >= 2 and before.confirmed and before.address != command.address:
         context.record(AddressReplaced(user_id, before.address, before.language, context.now_ms))
     return Outcome("ok", context.index, position, settings)
@@ -318,7 +320,7 @@ def _was_promoted(tables: Tables, booking_id: str) -> bool:
     return bool(steps) and steps[0].kind == "promoted"  # type: ignore[index]  # not empty
 
 
-def _is_sound(command: SetNotifications) -> bool:
+def _is_valid(command: SetNotifications) -> bool:
     return (
         (not command.address or address_consent.is_address(command.address))
         and len(set(command.kinds)) == len(command.kinds)

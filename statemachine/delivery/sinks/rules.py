@@ -27,7 +27,6 @@ from msgspec import structs
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.delivery.sinks.eviction import evict_fairly, evict_oldest
-from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
 from deskraft.statemachine.delivery.sinks.model import (
     CreateWebhook,
     DropLetters,
@@ -47,6 +46,7 @@ from deskraft.statemachine.delivery.sinks.model import (
     Webhook,
     WebhookKey,
 )
+from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
 from deskraft.statemachine.limits import (
     FEED_EVENTS_KEPT,
     MAX_HELD_EVENTS,
@@ -109,7 +109,7 @@ def settle(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         return context.refuse("sink-not-found")
     if command.turn != sink.turn:
         return context.refuse("outbox-moved")
-    if not _is_sound(tables, sink, command):
+    if not _is_valid(tables, sink, command):
         return context.refuse("malformed")
     held = tables.outbox.held[sink.id]
     known = {place: _event_of(tables, sink, place) for place in _places(command)}
@@ -154,7 +154,7 @@ def settle(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
     return Outcome("ok", context.index, position)
 
 
-def _is_sound(tables: Tables, sink: Sink, command: Settle) -> bool:
+def _is_valid(tables: Tables, sink: Sink, command: Settle) -> bool:
     places = _places(command)
     tries = [(each.attempts, each.why) for each in command.held]
     tries += [(each.attempts, each.why) for each in command.buried]

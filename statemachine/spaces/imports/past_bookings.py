@@ -16,7 +16,7 @@ from hashlib import blake2s
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
-from deskraft.statemachine.archive import settling
+from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.bookings.model import Booking, BookingDetails
 from deskraft.statemachine.booking.rooms import importing as rooms
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
@@ -37,7 +37,7 @@ from deskraft.statemachine.store.occupancy import cells_between
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
-def is_sound(past: PastBooking) -> bool:
+def is_valid(past: PastBooking) -> bool:
     """Whether a node may have sent it."""
     return (
         0 < len(past.booking_id) <= MAX_ID_CHARS
@@ -90,7 +90,7 @@ def enter(
     bookings: list[PastBooking],
     meetings: Mapping[str, ImportedMeeting],
 ) -> None:
-    """Store those of its bookings that were judged to be new and free. The command counts in `imports` even if there are none."""
+    """Store those of its bookings that were checked to be new and free. The command counts in `imports` even if there are none."""
     archive = tables.archive
     secret = blake2s(archive.mark.seed + history.entropy).digest()
     archive.mark = replace(archive.mark, seed=blake2s(secret).digest(), imports=archive.mark.imports + 1)
@@ -106,12 +106,10 @@ def enter(
         if booking.id in meetings and keeps_attendees(tables, past, tables.now_ms):
             _keep(tables, booking, details)
             rooms.enter(tables, context, booking, meetings[booking.id])
-        elif past.end_cell * CELL_MS + ARCHIVE_AFTER_MS > tables.now_ms or settling.is_needed(
-            tables, booking
-        ):
+        elif past.end_cell * CELL_MS + ARCHIVE_AFTER_MS > tables.now_ms or sweep.is_needed(tables, booking):
             _keep(tables, booking, details)
         else:
-            settling.archive_directly(tables, booking, details, secret)
+            sweep.archive_directly(tables, booking, details, secret)
 
 
 def owner_of(tables: Tables, past: PastBooking, now_ms: int) -> str:
@@ -120,7 +118,7 @@ def owner_of(tables: Tables, past: PastBooking, now_ms: int) -> str:
     if (
         rules is not None
         and rules.keep_history_months
-        and past.end_cell < settling.cutoff_cell(now_ms, rules.keep_history_months)
+        and past.end_cell < sweep.cutoff_cell(now_ms, rules.keep_history_months)
     ):
         return ERASED
     return past.user_id or (

@@ -54,10 +54,10 @@ from deskraft.statemachine.spaces.imports.model import (
     JobPart,
 )
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, seat_name
-from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_sound, freed_by, rules_of
-from deskraft.statemachine.spaces.spaces.seat_fields import are_values_sound
+from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_valid, freed_by, rules_of
+from deskraft.statemachine.spaces.spaces.seat_fields import are_values_valid
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.validation import is_user_sound
+from deskraft.statemachine.validation import is_user_valid
 
 ADDED, CHANGED, UNCHANGED = "added", "changed", "unchanged"
 _FINE = (ADDED, CHANGED, UNCHANGED)
@@ -80,7 +80,7 @@ def import_people(
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     people = command.people
     if len(people) > MAX_IMPORTED or not all(
-        is_user_sound(each.user_id, each.login, each.login_key)
+        is_user_valid(each.user_id, each.login, each.login_key)
         and len(each.display_name) <= MAX_DISPLAY_NAME_CHARS
         and list(each.groups) == sorted(set(each.groups))
         for each in people
@@ -90,7 +90,7 @@ def import_people(
         {each.user_id for each in people}
     ) < len(people):
         return context.refuse("duplicate-id")
-    words = judge_people(tables, command)
+    words = check_people_rows(tables, command)
     position = len(context.events)
     for person, word in zip(people, words, strict=True) if not summary(words).refused else ():
         if word != ADDED:
@@ -117,7 +117,7 @@ class NewAccounts:
     joining: Counter[str] = field(default_factory=Counter)
 
 
-def judge_people(tables: Tables, command: ImportPeople, earlier: NewAccounts | None = None) -> list[str]:
+def check_people_rows(tables: Tables, command: ImportPeople, earlier: NewAccounts | None = None) -> list[str]:
     """The result that each row would have. `earlier` carries on from the previous part of the same file."""
     words: list[str] = []
     earlier = earlier or NewAccounts()
@@ -153,7 +153,7 @@ def judge_people(tables: Tables, command: ImportPeople, earlier: NewAccounts | N
 def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, command: ImportSeats) -> Outcome:
     """Add seats and update the details of existing ones."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not _are_seats_sound(tables, context, command):
+    if not _are_seats_valid(tables, context, command):
         return context.refuse("malformed")
     for part in command.spaces:
         space = tables.spaces.by_id.get(part.space_id)
@@ -162,9 +162,9 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         if part.base_revision != space.revision:
             return context.refuse("rules-changed")
         fields = rules_of(tables, space.id).seat_fields
-        if not all(are_values_sound(fields, details.values) for details in part.seats):
+        if not all(are_values_valid(fields, details.values) for details in part.seats):
             return context.refuse("malformed")
-    words = judge_seats(tables, command)
+    words = check_seat_rows(tables, command)
     position = len(context.events)
     if not summary(words).refused:
         at = 0
@@ -180,7 +180,7 @@ def import_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return _record_import(tables, context, actor_id, "seats-imported", position, words)
 
 
-def judge_seats(tables: Tables, command: ImportSeats) -> list[str]:
+def check_seat_rows(tables: Tables, command: ImportSeats) -> list[str]:
     """The result that each row would have. Their spaces must exist."""
     words: list[str] = []
     for part in command.spaces:
@@ -198,7 +198,7 @@ def judge_seats(tables: Tables, command: ImportSeats) -> list[str]:
     return words
 
 
-def _are_seats_sound(tables: Tables, context: ApplyContext, command: ImportSeats) -> bool:
+def _are_seats_valid(tables: Tables, context: ApplyContext, command: ImportSeats) -> bool:
     """Whether a node may have sent them: each seat once, and nobody loses anything."""
     spaces = [part.space_id for part in command.spaces]
     seats = [details for part in command.spaces for details in part.seats]
@@ -208,7 +208,7 @@ def _are_seats_sound(tables: Tables, context: ApplyContext, command: ImportSeats
         and len(set(spaces)) == len(spaces)
         and len(names) == len(seats)
         and all(details.space_id == part.space_id for part in command.spaces for details in part.seats)
-        and all(are_details_sound(details) for details in seats)
+        and all(are_details_valid(details) for details in seats)
         and not any(details.retired and _is_listed(tables, details) for details in seats)
         and not any(affected_by_seat(tables, details, context.now_ms) for details in seats)
     )
@@ -258,16 +258,16 @@ def import_bookings(
     ids = [*(each.want.booking_id for each in items), *(each.booking_id for each in past)]
     if len(ids) > MAX_IMPORTED or len(set(ids)) < len(ids):
         return context.refuse("malformed")
-    if not (all(map(_is_item_sound, items)) and all(map(past_bookings.is_sound, past))):
+    if not (all(map(_is_item_valid, items)) and all(map(past_bookings.is_valid, past))):
         return context.refuse("malformed")
     meetings = {each.booking_id: each for each in command.meetings}
     if (
         len(meetings.keys() & ids) < len(command.meetings)
         or sum(len(each.invitees) for each in command.meetings) > MAX_INVITED_AT_ONCE
-        or not all(map(rooms.is_sound, command.meetings))
+        or not all(map(rooms.is_valid, command.meetings))
     ):
         return context.refuse("malformed")
-    words = judge_bookings(tables, context, command)
+    words = check_booking_rows(tables, context, command)
     if isinstance(words, str):
         return context.refuse(words)
     position = len(context.events)
@@ -283,7 +283,7 @@ def import_bookings(
     return _record_import(tables, context, actor_id, "bookings-imported", position, words, command.part)
 
 
-def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBookings) -> list[str] | Code:
+def check_booking_rows(tables: Tables, context: ApplyContext, command: ImportBookings) -> list[str] | Code:
     """The result that each row would have; or a refusal of the whole command, such as `rules-changed`."""
     if command.history is not None and command.history.checked_at != tables.archive.mark.imports:
         return "rules-changed"
@@ -298,12 +298,12 @@ def judge_bookings(tables: Tables, context: ApplyContext, command: ImportBooking
             words.append(UNCHANGED)
             continue
         request = decision.Request("", want, item.user_id or GUEST, exempt=True)
-        denial = decision.decide(tables, context, request)
-        fault = _validate_person(tables, item) if denial is None else denial[0]
+        violation = decision.decide(tables, context, request)
+        fault = _validate_person(tables, item) if violation is None else violation[0]
         if fault in baskets.RESOLVE_AGAIN:
             return fault
         if fault is None and (meeting := meetings.get(want.booking_id)):
-            fault = rooms.misfit(tables, meeting, want.space_id, want.seat_id)
+            fault = rooms.check_fit(tables, meeting, want.space_id, want.seat_id)
             fault = fault or rooms.admit(tables, meeting, item.user_id, invited)
         if fault is None:
             places = taken.setdefault(seat_name(want.space_id, want.seat_id), [])
@@ -344,7 +344,7 @@ def _overlaps(places: list[tuple[int, int]], place: tuple[int, int]) -> bool:
     return any(start < place[1] and place[0] < end for start, end in places[max(0, at - 1) : at + 1])
 
 
-def _is_item_sound(item: BookFor) -> bool:
+def _is_item_valid(item: BookFor) -> bool:
     return (
         bool(item.user_id) != bool(item.guest)
         and len(item.guest) <= MAX_GUEST_CHARS
@@ -358,8 +358,8 @@ def _validate_person(tables: Tables, item: BookFor) -> Code | None:
     user = tables.accounts.users.get(item.user_id)
     if user is None or not user.login_key:
         return "user-not-found"
-    standing = tables.accounts.standings.get(user.id)
-    return "person-blocked" if standing is not None and standing.blocked_at_ms else None
+    account_status = tables.accounts.statuses.get(user.id)
+    return "person-blocked" if account_status is not None and account_status.blocked_at_ms else None
 
 
 def _is_there(tables: Tables, item: BookFor) -> bool:

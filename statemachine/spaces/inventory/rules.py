@@ -23,7 +23,7 @@ from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpac
 from deskraft.statemachine.spaces.spaces import pending
 from deskraft.statemachine.spaces.spaces import rules as spaces
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, SpaceChange
-from deskraft.statemachine.spaces.spaces.seat_fields import are_values_sound
+from deskraft.statemachine.spaces.spaces.seat_fields import are_values_valid
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -36,7 +36,7 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if refusal is not None:
         return refusal
     assert before is not None
-    if (code := why_not_seats(tables, command)) is not None:
+    if (code := check_seat_changes(tables, command)) is not None:
         return context.refuse(code)
     touched = [] if command.consent.review else affected_by_seats(tables, command, context.now_ms)
     context.work += len(touched)
@@ -55,7 +55,7 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
             tables, context, actor, command.consent, (before.id, ""), closing, seat_ids=retired, shrunk=shrunk
         )
     _store(tables, context, actor, before, command)
-    spaces.settle(tables, context, actor, touched, command.consent)
+    spaces.resolve_affected(tables, context, actor, touched, command.consent)
     offer_seats(tables, context, before.id, freed)
     assignments.follow_space(tables, context, before.id, actor)
     affected, cancelled = spaces.counts_of(touched, command.consent)
@@ -67,10 +67,10 @@ def change_seats(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     return Outcome("ok", context.index, position, change)
 
 
-def why_not_seats(tables: Tables, command: ChangeSeats) -> Code | None:
+def check_seat_changes(tables: Tables, command: ChangeSeats) -> Code | None:
     """Why the change cannot be made in its space, which exists; None when it can."""
     space_id = command.space_id
-    if not _is_sound(tables, command):
+    if not _is_valid(tables, command):
         return "malformed"
     known = set(tables.occupancy.seat_ids(space_id))
     if any(each.seat_id in known for each in command.added):
@@ -117,7 +117,7 @@ def delete_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("in-use")
     position = context.record(SpaceDeleted(space.id, actor, context.now_ms))
     audit.record(tables, context.index, position, actor, "space-deleted", space.id, space.name)
-    context.work += len(space.seats) + len(tables.accounts.own_limits) + len(tables.accounts.standings)
+    context.work += len(space.seats) + len(tables.accounts.own_limits) + len(tables.accounts.statuses)
     users.dismiss_staff(tables, context, actor, space.id)
     for limits in list(tables.accounts.own_limits.values()):
         policies = tuple(each for each in limits.policies if each.space_id != space.id)
@@ -150,7 +150,7 @@ def _store(tables: Tables, context: ApplyContext, actor: str, before: Space, com
         context.record(SeatRevised(details, context.revision, actor, context.now_ms))
 
 
-def _is_sound(tables: Tables, command: ChangeSeats) -> bool:
+def _is_valid(tables: Tables, command: ChangeSeats) -> bool:
     """Whether a node may have sent it: something to do, and each seat once."""
     put = (*command.added, *command.changed)
     count = len(put) + len(command.deleted)
@@ -160,8 +160,8 @@ def _is_sound(tables: Tables, command: ChangeSeats) -> bool:
         and len({*command.deleted, *(each.seat_id for each in put)}) == count
         and all(
             each.space_id == command.space_id
-            and spaces.are_details_sound(each)
-            and are_values_sound(fields, each.values)
+            and spaces.are_details_valid(each)
+            and are_values_valid(fields, each.values)
             and _adds_no_outage(tables, each)
             for each in put
         )

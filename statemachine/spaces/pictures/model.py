@@ -20,7 +20,7 @@ def part_id(content: bytes) -> str:
 
 
 class PicturePart(Record, frozen=True, tag="picture-part"):
-    """A piece of an image file, uploaded at `at_ms`."""
+    """A chunk of an image file, uploaded at `at_ms`."""
 
     id: str
     content: bytes

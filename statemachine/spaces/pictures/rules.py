@@ -39,7 +39,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 def put_picture(tables: Tables, context: ApplyContext, envelope: Envelope, command: PutPicture) -> Outcome:
     """Lay a picture behind a floor. The answer does not hold it."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
-    if not _is_sound(command):
+    if not _is_valid(command):
         return context.refuse("malformed")
     if (missing := missing_place(tables, command.space_id, "")) is not None:
         return context.refuse(missing)
@@ -65,11 +65,11 @@ def has_room(tables: Tables, space_id: str, floor: str, size_bytes: int) -> bool
     """Whether an image of this size may replace that of the floor. Images without parts never reach the total size."""
     spaces = tables.spaces
     others = [each for each in spaces.all_pictures() if (each.space_id, each.floor) != (space_id, floor)]
-    used = sum(len(piece) for each in others for piece in spaces.pieces_of(each))
+    used = sum(len(chunk) for each in others for chunk in spaces.chunks_of(each))
     return len(others) < MAX_PICTURES and used + size_bytes <= MAX_ALL_PICTURES_BYTES
 
 
-def _is_sound(command: PutPicture) -> bool:
+def _is_valid(command: PutPicture) -> bool:
     longest = MAX_LARGE_PICTURE_PIXELS if command.parts else MAX_PICTURE_PIXELS
     return (
         len(command.floor) <= MAX_TEXT_CHARS

@@ -32,7 +32,7 @@ EPOCH_DAY = 719_163  # the ordinal of 1970-01-01
 _since_cell = itemgetter(0)
 
 
-def are_offsets_sound(offsets: Offsets) -> bool:
+def are_offsets_valid(offsets: Offsets) -> bool:
     """Whether a node may have sent these."""
     return (
         0 < len(offsets) <= MAX_ZONE_OFFSETS

@@ -39,7 +39,7 @@ from deskraft.statemachine.store.timers import CHANGE_DUE
 
 CATCH_UP_VERSION = 4  # the version since when pending work is applied before a booking is touched
 JUDGING_WORK = 5  # of a booking against ranges; timetables take four times as much
-BOOKING_WORK = 60  # of judging one booking and freeing its cells, without its event
+BOOKING_WORK = 60  # of checking one booking and freeing its cells, without its event
 SORTED_PER_WORK = 8
 
 

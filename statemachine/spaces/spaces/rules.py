@@ -26,15 +26,15 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.users import rules as users
-from deskraft.statemachine.archive.settling import start_retention
+from deskraft.statemachine.archive.sweep import start_retention
 from deskraft.statemachine.booking.approval.closures import mark_closed
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
-from deskraft.statemachine.booking.policies import is_policy_sound
+from deskraft.statemachine.booking.policies import is_policy_valid
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.waitlist.refit import (
-    are_windows_sound,
+    are_windows_valid,
     offer_seats,
     rebase_waiters,
     refit,
@@ -67,7 +67,7 @@ from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION, NeverBooked
 from deskraft.statemachine.spaces.spaces import pending
-from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound, closed_around, timetable_of
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid, closed_around, timetable_of
 from deskraft.statemachine.spaces.spaces.model import (
     DAYS_OF_WEEK,
     Affected,
@@ -92,7 +92,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     named_groups,
     seat_name,
 )
-from deskraft.statemachine.spaces.spaces.seat_fields import are_fields_sound, are_values_sound, fitting
+from deskraft.statemachine.spaces.spaces.seat_fields import are_fields_valid, are_values_valid, fitting
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text
 
@@ -110,7 +110,7 @@ def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if tables.accounts.users[actor].role != "admin":
         return context.refuse("forbidden")
     new = command.space
-    if not is_space_sound(new):
+    if not is_space_valid(new):
         return context.refuse("malformed")
     if new.id in tables.spaces.by_id:
         return context.refuse("space-exists")
@@ -136,7 +136,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     if refusal is not None:
         return refusal
     assert before is not None
-    if not _is_revision_sound(command):
+    if not _is_revision_valid(command):
         return context.refuse("malformed")
     if not named_groups(command.rules) <= tables.accounts.groups.keys():
         return context.refuse("unknown-group")
@@ -169,7 +169,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     position = context.record(SpaceRevised(space, command.rules, actor, context.now_ms))
     retired = command.rules.retired
     what = "space-revised" if retired == was.retired else "space-retired" if retired else "space-restored"
-    settle(tables, context, actor, touched, command.consent)
+    resolve_affected(tables, context, actor, touched, command.consent)
     serve_all(tables, context, anew)
     affected, cancelled = counts_of(touched, command.consent)
     detail = describe(affected, cancelled, command.consent.reason)
@@ -192,7 +192,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     if refusal is not None:
         return refusal
     assert space is not None
-    if not are_details_sound(details) or not are_values_sound(
+    if not are_details_valid(details) or not are_values_valid(
         rules_of(tables, space.id).seat_fields, details.values
     ):
         return context.refuse("malformed")
@@ -223,7 +223,7 @@ def put_seat(tables: Tables, context: ApplyContext, envelope: Envelope, command:
     rebase_waiters(tables, context, space)
     pending.begin(tables, context, actor, command.consent, (space.id, details.seat_id), lost, shrunk=shrunk)
     position = context.record(SeatRevised(details, revised.revision, actor, context.now_ms))
-    settle(tables, context, actor, touched, command.consent)
+    resolve_affected(tables, context, actor, touched, command.consent)
     offer_seats(tables, context, space.id, [(details, freed)])
     if details.retired or details.kind or details.outages:
         assignments.follow_space(tables, context, space.id, actor)
@@ -381,7 +381,7 @@ def _in_order(bookings: list[Booking]) -> list[Booking]:
     return sorted(bookings, key=lambda booking: (booking.start_cell, booking.seat_id, booking.id))
 
 
-# --- judging and settling -----------------------------------------------------------------------------------
+# --- checking and settling -----------------------------------------------------------------------------------
 
 
 def refusal_of_maker(
@@ -418,7 +418,7 @@ def refusal_of_consent(
     return None
 
 
-def settle(
+def resolve_affected(
     tables: Tables, context: ApplyContext, actor: str, touched: list[Booking], consent: ChangeConsent
 ) -> None:
     """Cancel or keep the bookings, and emit an event for each."""
@@ -495,7 +495,7 @@ def _span_of(week: tuple[Hours, ...], space: Space) -> tuple[int, int]:
 # --- what a node may send -----------------------------------------------------------------------------------
 
 
-def _is_revision_sound(command: ReviseSpace) -> bool:
+def _is_revision_valid(command: ReviseSpace) -> bool:
     rules = command.rules
     special = rules.special_days
     return (
@@ -510,33 +510,33 @@ def _is_revision_sound(command: ReviseSpace) -> bool:
         and all(0 < days.first_day <= days.last_day <= MAX_CELL for days in special)
         and all(one.last_day < other.first_day for one, other in pairwise(special))
         and all(_are_hours(days.hours) and len(days.reason) <= MAX_REASON_CHARS for days in special)
-        and is_policy_sound(rules.policy)
+        and is_policy_valid(rules.policy)
         and (
             rules.room_policy is None
-            or (is_policy_sound(rules.room_policy) and not rules.room_policy.one_seat_everywhere)
+            or (is_policy_valid(rules.room_policy) and not rules.room_policy.one_seat_everywhere)
         )
         and 0 <= rules.room_gap_minutes <= MINUTES_PER_DAY
         and 0 <= rules.keep_history_months <= MAX_HISTORY_MONTHS
         and len({each.group_id for each in rules.group_policies}) == len(rules.group_policies)
         and all(
-            is_policy_sound(each.policy) and not each.policy.one_seat_everywhere
+            is_policy_valid(each.policy) and not each.policy.one_seat_everywhere
             for each in rules.group_policies
         )
         and len(rules.zones) <= MAX_ZONES
-        and all(_is_zone_sound(zone) for zone in rules.zones)
+        and all(_is_zone_valid(zone) for zone in rules.zones)
         and all(one.zone < other.zone for one, other in pairwise(rules.zones))
         and len(rules.day_parts) <= MAX_DAY_PARTS
         and len({part.name for part in rules.day_parts}) == len(rules.day_parts)
-        and all(_is_part_sound(part) for part in rules.day_parts)
-        and are_fields_sound(rules.seat_fields)
+        and all(_is_part_valid(part) for part in rules.day_parts)
+        and are_fields_valid(rules.seat_fields)
         and len(command.closing) <= MAX_CLOSING_RANGES
         and _are_ranges(command.closing)
-        and are_windows_sound(command.windows)
-        and all(map(are_offsets_sound, command.offsets or ()))
+        and are_windows_valid(command.windows)
+        and all(map(are_offsets_valid, command.offsets or ()))
     )
 
 
-def _is_zone_sound(zone: ZoneRules) -> bool:
+def _is_zone_valid(zone: ZoneRules) -> bool:
     return (
         _is_text(zone.zone)
         and bool(zone.groups or zone.approval_minutes or zone.passes_required)
@@ -547,11 +547,11 @@ def _is_zone_sound(zone: ZoneRules) -> bool:
     )
 
 
-def _is_part_sound(part: DayPart) -> bool:
+def _is_part_valid(part: DayPart) -> bool:
     return _is_text(part.name) and 0 <= part.starts_minutes < part.ends_minutes <= MINUTES_PER_DAY
 
 
-def are_details_sound(details: SeatDetails) -> bool:
+def are_details_valid(details: SeatDetails) -> bool:
     """Whether a node may have sent these."""
     outages = details.outages
     lengths = details.width, details.height, details.offset_x, details.offset_y
@@ -591,7 +591,7 @@ def _is_text(text: str) -> bool:
 MINUTES_PER_DAY = 24 * 60
 
 
-def is_space_sound(space: NewSpace) -> bool:
+def is_space_valid(space: NewSpace) -> bool:
     """Whether a node may have sent this space."""
     seats = space.seats
     return (

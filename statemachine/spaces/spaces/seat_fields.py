@@ -64,16 +64,16 @@ def is_met(value: bool | int | str | None, condition: Condition) -> bool:
     return value >= wanted if condition.relation == "at-least" else value <= wanted
 
 
-def are_fields_sound(fields: tuple[SeatField, ...]) -> bool:
+def are_fields_valid(fields: tuple[SeatField, ...]) -> bool:
     """Whether these can be the fields of a space."""
     return (
         len(fields) <= MAX_SEAT_FIELDS
         and len({each.id for each in fields}) == len(fields)
-        and all(_is_field_sound(each) for each in fields)
+        and all(_is_field_valid(each) for each in fields)
     )
 
 
-def _is_field_sound(field: SeatField) -> bool:
+def _is_field_valid(field: SeatField) -> bool:
     options = field.options
     return (
         0 < len(field.id) <= MAX_ID_CHARS
@@ -102,13 +102,13 @@ def fitting(fields: tuple[SeatField, ...], values: tuple[FieldValue, ...]) -> tu
     )
 
 
-def are_values_sound(fields: tuple[SeatField, ...], values: tuple[FieldValue, ...]) -> bool:
+def are_values_valid(fields: tuple[SeatField, ...], values: tuple[FieldValue, ...]) -> bool:
     """Whether a seat can have these: one at most of each field, in the order of their ids."""
     in_order = all(one.field_id < other.field_id for one, other in pairwise(values))
     return in_order and fitting(fields, values) == values
 
 
-def are_conditions_sound(fields: tuple[SeatField, ...], conditions: tuple[Condition, ...]) -> bool:
+def are_conditions_valid(fields: tuple[SeatField, ...], conditions: tuple[Condition, ...]) -> bool:
     """Whether these can be asked of the seats of a space with these fields. They come in order, none twice."""
     known = {each.id: each for each in fields}
     return (

@@ -12,7 +12,7 @@ from deskraft.statemachine.limits import MAX_ZONE_DATA_KEPT
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
-from deskraft.statemachine.spaces.spaces.closing import are_offsets_sound
+from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData, ZoneData
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -21,7 +21,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 def note_zone_data(tables: Tables, context: ApplyContext, _: Envelope, command: NoteZoneData) -> Outcome:
     """Add the offsets to the zone's history, and forget the zones that no space has any more."""
     zones = {space.timezone for space in tables.spaces.by_id.values()}
-    if command.zone not in zones or not are_offsets_sound(command.offsets):
+    if command.zone not in zones or not are_offsets_valid(command.offsets):
         return context.refuse("malformed")
     known = tables.zone_data.get(command.zone, ())
     if not known or known[-1].offsets != command.offsets:

@@ -19,7 +19,7 @@ from deskraft.statemachine.limits import SESSION_MS
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MINUTES
 from deskraft.statemachine.versions import VERSION, needed
-from tests.api.conftest import CONFIG, SECRET, give_birth, serving
+from tests.api.conftest import CONFIG, SECRET, bootstrap_cluster, serving
 from tests.api.fake_replica import FakeReplica
 from tests.api.invariants.model import ADMIN, GUEST, Booking, Place, instant
 
@@ -61,7 +61,7 @@ class Cluster:
         # Timers of one minute fire in the order of their ids, so a sequence repeats only if the ids do.
         seeded = SimpleNamespace(urandom=Random(0).randbytes)
         self._stack.enter_context(patch.multiple("deskraft.api.core.uuid7", os=seeded, _unused=[]))
-        self._run(give_birth(self.replica))
+        self._run(bootstrap_cluster(self.replica))
         self._node = self._run(self._stack.enter_async_context(serving(self.replica, request_seconds=60)))
         self._tokens = AccessTokens(SECRET, CONFIG.cluster)
         self._sessions = {}

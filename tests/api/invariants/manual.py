@@ -1,6 +1,6 @@
 """The oracle: the reasons to refuse a wish, written from `docs/integrating/bookings.md` as naively as possible.
 
-A change of a booking is judged by what it adds. Every function looks at all bookings, and yields the API's error codes.
+A change of a booking is checked by what it adds. Every function looks at all bookings, and yields the API's error codes.
 """
 
 from __future__ import annotations
@@ -184,10 +184,10 @@ def _quotas(model, wish):
 
     def counted(booking, period_of):
         period = period_of(space.date_of(wish.place.start))
-        pieces = [(each.start, _minutes(each)) for each in model.held(booking)]
-        pieces.append((booking.place.start, model.used.get(booking.id, 0)))
+        chunks = [(each.start, _minutes(each)) for each in model.held(booking)]
+        chunks.append((booking.place.start, model.used.get(booking.id, 0)))
         return max(
-            (minutes for start, minutes in pieces if period_of(space.date_of(start)) == period), default=0
+            (minutes for start, minutes in chunks if period_of(space.date_of(start)) == period), default=0
         )
 
     for name, (code, period_of) in QUOTAS.items():

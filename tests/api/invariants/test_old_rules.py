@@ -63,9 +63,9 @@ def suggestions_lie_within_the_notice(office):
 def an_extension_is_declined(office):
     office.set_policy("office", {"approval_minutes": DAY})
     booking = office.take("ann", "A1", 10, 12)
-    office.answer(booking, "approve")
+    office.respond(booking, "approve")
     office.change(booking, "A1", 10, 14)
-    office.answer(booking, "decline")
+    office.respond(booking, "decline")
 
 
 def a_waiter_is_declined(office):
@@ -73,7 +73,7 @@ def a_waiter_is_declined(office):
     for seat in ("A1", "A2"):
         office.take(GUEST, seat, 12, 13, by=STAFF)
     office.wait("ann", "ann", office.place("", 12, 13))
-    office.answer(office.newest().id, "decline")
+    office.respond(office.newest().id, "decline")
 
 
 def the_cluster_is_down_during_the_grace(office):

@@ -36,7 +36,7 @@ def test_alternatives_in_another_week_count_bookings_kept_outside_the_hours(offi
 def test_declining_a_request_that_was_moved_away_does_not_revive_its_wait(office):
     request, guest = wait_for_a_request(office, 12)
     office.change(request, "R1", 15, 16)
-    office.answer(request, "decline")
+    office.respond(request, "decline")
     office.cancel(STAFF, guest)
     assert not any(each.owner == "ann" for each in office.model.current())
 
@@ -44,7 +44,7 @@ def test_declining_a_request_that_was_moved_away_does_not_revive_its_wait(office
 def test_a_declined_waiter_is_served_though_other_days_changed_meanwhile(office):
     request, guest = wait_for_a_request(office, 12)
     office.set_day("office", 2, None, "keep")
-    office.answer(request, "decline")
+    office.respond(request, "decline")
     office.cancel(STAFF, guest)
     assert (office.newest().owner, office.newest().place) == ("ann", office.place("A1", 12, 13))
 
@@ -107,7 +107,7 @@ def test_a_declined_change_to_another_start_keeps_the_check_in(office):
     office.go_to(office.at(9.75))
     office.check_in("ann", booking)
     office.change(booking, "R1", 15, 17)
-    office.answer(booking, "decline")
+    office.respond(booking, "decline")
     office.go_to(office.at(11))
     assert (office.model.bookings[booking].status, office.model.bookings[booking].checked_in) == (
         "confirmed",

@@ -48,7 +48,7 @@ def test_the_simulated_meetings_keep_their_promises():
 
 
 def test_a_forgotten_gap_is_found(monkeypatch):
-    monkeypatch.setattr(limits, "gap_breach", lambda *_: None)
+    monkeypatch.setattr(limits, "check_gap", lambda *_: None)
     with pytest.raises(AssertionError, match="room-gap"):
         search()
     worlds = map(simulate, range(1, 6))

@@ -18,8 +18,8 @@ from nats.js import JetStreamContext
 from nats.js.api import StreamConfig
 
 from deskraft.node.config.delivery import Nats, NatsTls
-from deskraft.node.config.yaml_source import Mistake
-from deskraft.node.delivery.cloudevents import cloud_event, story_of
+from deskraft.node.config.yaml_source import ConfigValueError
+from deskraft.node.delivery.cloudevents import cloud_event, to_public_event
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.nats import NatsTransport, covers, message_id
 from deskraft.statemachine.delivery.sinks.model import Sink
@@ -33,9 +33,11 @@ SINK = Sink("broker", "broker", "active", None, (0, 0), 0, AT_MS, "1.0")
 def delivery(index: int, attempt: int = 1) -> Delivery:
     """Of one event; they take turns."""
     event = EVERY_EVENT[index % len(EVERY_EVENT)]
-    story = story_of(event)
+    public_event = to_public_event(event)
     place = (index, 0)
-    return Delivery(SINK, place, event, cloud_event("demo", place, story, story), attempt, AT_MS, State())
+    return Delivery(
+        SINK, place, event, cloud_event("demo", place, public_event, public_event), attempt, AT_MS, State()
+    )
 
 
 @asynccontextmanager
@@ -267,7 +269,7 @@ async def test_tls_is_verified_and_never_given_up(tmp_path: Path) -> None:
 
 def test_without_the_package_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda _: None)
-    with pytest.raises(Mistake, match=r"deskraft\[nats\]"):
+    with pytest.raises(ConfigValueError, match=r"deskraft\[nats\]"):
         NatsTransport("demo", Nats(("nats://127.0.0.1:4222",)))
 
 
@@ -278,7 +280,7 @@ def test_files_that_are_not_usable_are_named(tmp_path: Path) -> None:
         (NatsTls(ca_file=tmp_path / "empty.pem"), "ca_file"),
         (NatsTls(cert_file=tmp_path / "none.pem", key_file=tmp_path / "none.pem"), "cert_file"),
     ):
-        with pytest.raises(Mistake) as caught:
+        with pytest.raises(ConfigValueError) as caught:
             NatsTransport("demo", Nats(("tls://127.0.0.1:4222",), tls=tls))
         assert caught.value.key == f"nats.{key}"
 

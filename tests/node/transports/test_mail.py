@@ -136,8 +136,8 @@ async def test_nobody_is_told_before_they_have_confirmed(post: Post) -> None:
     (again,) = await post.do(SetNotifications("ann@example.com", "en", ALL, 60))
     assert again.message["Message-ID"] != code.message["Message-ID"]
     assert await post.do(ConfirmAddress("ann@example.com")) == []
-    (told,) = await post.do(post.world.booking("b2", "A2"))
-    assert told.recipient == "ann@example.com"
+    (result,) = await post.do(post.world.booking("b2", "A2"))
+    assert result.recipient == "ann@example.com"
     assert await post.do(SetNotifications("", "en", ALL, 0)) == []
     assert await post.do(post.world.booking("b3", "A3")) == []
 
@@ -172,10 +172,10 @@ async def test_a_promotion_is_told_once(post: Post) -> None:
     await post.listens("ann", kinds=("confirmed",))
     assert len(await post.do(post.world.booking("b1"))) == 1
     assert await post.do(JoinWaitlist("w1", post.world.booking("b2")), "bob") == []
-    (told,) = await post.do(CancelBooking("b1", ""))
-    assert told.recipient == "bob@example.com"
-    assert told.message["Subject"] == "Место ваше: A1, HQ · 15 января 2027 г., 13:00 (UTC+3)"
-    assert told.event["METHOD"] == "REQUEST"
+    (result,) = await post.do(CancelBooking("b1", ""))
+    assert result.recipient == "bob@example.com"
+    assert result.message["Subject"] == "Место ваше: A1, HQ · 15 января 2027 г., 13:00 (UTC+3)"
+    assert result.event["METHOD"] == "REQUEST"
     assert await post.do(JoinWaitlist("w2", post.world.booking("b3")), "ann") == []
     cancelled, booked = await post.do(CancelBooking("b2", ""), "root")
     assert (cancelled.recipient, booked.recipient) == ("bob@example.com", "ann@example.com")
@@ -195,9 +195,9 @@ async def test_a_reminder_comes_when_it_was_asked_for(post: Post) -> None:
     world.now_ms += 1
     world.raw(encode_batch(world.now_ms, []))
     world.now_ms += 9 * 60_000  # the mail server was away
-    (told,) = await post.carry()
-    assert "Your booking starts in 51 minutes." in told.body("plain")
-    assert told.message["Subject"].startswith("Starting soon: A1, HQ") and not told.has_event
+    (result,) = await post.carry()
+    assert "Your booking starts in 51 minutes." in result.body("plain")
+    assert result.message["Subject"].startswith("Starting soon: A1, HQ") and not result.has_event
 
 
 async def test_what_the_server_says_is_what_becomes_of_it(post: Post) -> None:

@@ -35,7 +35,7 @@ from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, World
-from scripts.tools.servers.receiver import Receiver, answering, receiving
+from scripts.tools.servers.receiver import Receiver, receiving, responding
 from tests.statemachine.test_choices import book_for
 
 SECRET = Keyring(["a line of the members' secret file, long enough"])
@@ -69,12 +69,12 @@ def test_the_example_of_the_standard() -> None:
     own = ec.derive_private_key(
         int.from_bytes(to_bytes("yfWPiYE-n46HLnH0KqZOF1fJJU3MYrct3AELtAQ-oRw"), "big"), CURVE
     )
-    told = b"When I grow up, I want to be a watermelon"
+    result = b"When I grow up, I want to be a watermelon"
     made = encrypted(
-        told, _point(READER.public_key()), AUTH, own=own, salt=to_bytes("DGv6ra1nlYgDCS1FRnbzlw")
+        result, _point(READER.public_key()), AUTH, own=own, salt=to_bytes("DGv6ra1nlYgDCS1FRnbzlw")
     )
     assert to_text(made) == EXAMPLE
-    assert decrypted(made) == told
+    assert decrypted(made) == result
     assert is_point(_point(READER.public_key()))
     assert not is_point(b"\x04" + b"\x01" * 64)
 
@@ -84,7 +84,7 @@ def device(receiver: Receiver) -> Device:
     return Device("d1", receiver.url, key, to_text(AUTH), "en", SECRET.active_kid)
 
 
-class Told:
+class Received:
     """What Ann's browser is told of what Bob does for her."""
 
     def __init__(self, receiver: Receiver, transport: PushTransport) -> None:
@@ -110,20 +110,20 @@ class Told:
 
 
 @asynccontextmanager
-async def telling() -> AsyncIterator[Told]:
+async def push_service() -> AsyncIterator[Received]:
     async with receiving() as receiver:
         transport = PushTransport(KEYS, PAGE, WebhookPoster(AllowedHosts.of(["127.0.0.1"])))
         try:
-            yield Told(receiver, transport)
+            yield Received(receiver, transport)
         finally:
             await transport.close()
 
 
 async def test_a_browser_is_told_what_others_did() -> None:
-    async with telling() as told:
-        assert book_for(told.world).ok
-        assert await told.of_last() == [Delivered()]
-        (sent,) = told.receiver.received
+    async with push_service() as result:
+        assert book_for(result.world).ok
+        assert await result.of_last() == [Delivered()]
+        (sent,) = result.receiver.received
         message = json.loads(decrypted(sent.body))
         assert message["title"].startswith("Booked: ")
         assert message["body"] == "This desk was booked on your behalf by someone you authorised."
@@ -134,37 +134,37 @@ async def test_a_browser_is_told_what_others_did() -> None:
             token.removeprefix("t="),
             ec.EllipticCurvePublicKey.from_encoded_point(CURVE, public),
             ["ES256"],
-            audience=f"http://127.0.0.1:{told.receiver.port}",
+            audience=f"http://127.0.0.1:{result.receiver.port}",
             options={"verify_exp": False},
         )
         assert claims["sub"] == PAGE
 
 
 async def test_nobody_is_told_what_they_did_themselves() -> None:
-    async with telling() as told:
-        booking = told.world.booking("b2", "A2", FREE_CELL)
-        told.do(BookFor("ann", "", "", booking), "ann")
-        assert await told.of_last() == []
+    async with push_service() as result:
+        booking = result.world.booking("b2", "A2", FREE_CELL)
+        result.do(BookFor("ann", "", "", booking), "ann")
+        assert await result.of_last() == []
 
 
 async def test_a_browser_that_is_gone_and_a_service_that_is_away() -> None:
     """The first is nobody's concern; the second is tried again."""
-    async with telling() as told:
-        assert book_for(told.world).ok
-        told.receiver.behave = answering(410)
-        assert await told.of_last() == [Delivered()]
-        told.receiver.behave = answering(503)
-        assert await told.of_last() == [Retry("answered 503")]
+    async with push_service() as result:
+        assert book_for(result.world).ok
+        result.receiver.behave = responding(410)
+        assert await result.of_last() == [Delivered()]
+        result.receiver.behave = responding(503)
+        assert await result.of_last() == [Retry("answered 503")]
 
 
 async def test_a_message_is_urgent_and_expires_with_its_booking() -> None:
-    async with telling() as told:
-        assert book_for(told.world).ok
-        (booking,) = told.world.state.bookings.by_id.values()
+    async with push_service() as result:
+        assert book_for(result.world).ok
+        (booking,) = result.world.state.bookings.by_id.values()
         for seconds_left in (86_400, 900, -60):
-            told.world.now_ms = booking.end_cell * CELL_MS - seconds_left * 1000
-            assert await told.of_last() == [Delivered()]
-        headers = [each.headers for each in told.receiver.received]
+            result.world.now_ms = booking.end_cell * CELL_MS - seconds_left * 1000
+            assert await result.of_last() == [Delivered()]
+        headers = [each.headers for each in result.receiver.received]
         assert [each["ttl"] for each in headers] == ["43200", "900", "0"]
         assert {each["urgency"] for each in headers} == {"high"}
         tokens = [each["authorization"] for each in headers]
@@ -172,11 +172,11 @@ async def test_a_message_is_urgent_and_expires_with_its_booking() -> None:
 
 
 async def test_a_failing_device_does_not_repeat_the_message_for_the_others() -> None:
-    async with telling() as told, receiving() as failing:
-        told.do(AddDevice(msgspec.structs.replace(device(failing), id="d2")), "ann")
-        assert book_for(told.world).ok
-        failing.behave = answering(429, Retry_After="30")
-        assert await told.of_last() == [Retry("answered 429", 30_000)]
-        failing.behave = answering(403)
-        assert await told.of_last() == [Rejected("answered 403")]
-        assert (len(told.receiver.received), len(failing.received)) == (1, 2)
+    async with push_service() as result, receiving() as failing:
+        result.do(AddDevice(msgspec.structs.replace(device(failing), id="d2")), "ann")
+        assert book_for(result.world).ok
+        failing.behave = responding(429, Retry_After="30")
+        assert await result.of_last() == [Retry("answered 429", 30_000)]
+        failing.behave = responding(403)
+        assert await result.of_last() == [Rejected("answered 403")]
+        assert (len(result.receiver.received), len(failing.received)) == (1, 2)

@@ -17,7 +17,7 @@ from aiosmtpd.smtp import AuthResult
 
 from deskraft.node.config.delivery import OutboxConfig, SmtpOAuth, take_outbox, with_passwords
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.config.yaml_source import Mistake, Section
+from deskraft.node.config.yaml_source import ConfigValueError, Section
 from deskraft.node.delivery import runner
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports import smtp as smtp_module
@@ -89,11 +89,11 @@ async def test_a_run_of_unknown_refusals_counts_as_a_limit(refusals, monkeypatch
 async def test_a_server_that_forgets_the_log_in_at_ehlo(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def forget(_: Any, server: Any, session: Any, envelope: Any, name: str, lines: Any) -> Any:
+    async def purge(_: Any, server: Any, session: Any, envelope: Any, name: str, lines: Any) -> Any:
         session.host_name, session.authenticated = name, False
         return lines
 
-    monkeypatch.setattr(MailServer, "handle_EHLO", forget, raising=False)
+    monkeypatch.setattr(MailServer, "handle_EHLO", purge, raising=False)
     ca = authority(tmp_path)
     async with mail_server(auth=True, starttls=ca.context) as server:
         assert await sent(smtp(server, "starttls", ca.ca_file, user=USER, password=PASSWORD)) == Delivered()
@@ -201,12 +201,12 @@ def test_the_settings_of_oauth(tmp_path: Path) -> None:
     ready = with_passwords(read(**log_in, connections=1), {"S": "s3cret"})
     assert (ready.smtp.password, ready.smtp.connections) == ("s3cret", 1)
     assert "s3cret" not in repr(ready)
-    with pytest.raises(Mistake, match="oauth needs user"):
+    with pytest.raises(ConfigValueError, match="oauth needs user"):
         read()
     for wrong in (
         {"security": "none"},
         {"connections": 0},
         {"oauth": oauth | {"token_url": "http://a.test/t"}},
     ):
-        with pytest.raises(Mistake):
+        with pytest.raises(ConfigValueError):
             read(**log_in, **wrong)

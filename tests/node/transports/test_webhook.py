@@ -1,4 +1,4 @@
-"""One signed POST, judged by the reference library of Standard Webhooks, and everything that a receiver may do to it."""
+"""One signed POST, checked by the reference library of Standard Webhooks, and everything that a receiver may do to it."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from deskraft.node.config import data_keys
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.chat_messages import payload_of
 from deskraft.node.delivery.chat_urls import LOST, label_of, masked_url
-from deskraft.node.delivery.cloudevents import cloud_event, story_of
+from deskraft.node.delivery.cloudevents import cloud_event, to_public_event
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 from deskraft.node.delivery.transports.webhook import (
@@ -42,7 +42,7 @@ from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.delivery.sinks.model import Chat, Sink, Webhook, WebhookKey
 from deskraft.statemachine.state import State
 from scripts.tools.members.every_event import EVERY_EVENT
-from scripts.tools.servers.receiver import Received, Receiver, answering, hang, receiving
+from scripts.tools.servers.receiver import Received, Receiver, hang, receiving, responding
 
 KEYS = SigningKeys(Keyring(["a line of the members' secret file, long enough"]))
 NAME = KEYS.new_name()
@@ -133,21 +133,21 @@ def test_keys_are_of_one_endpoint_and_one_line() -> None:
     assert SigningKeys(Keyring(lines)).raw("wh1", NAME) == RAW
     assert SigningKeys(Keyring(lines)).new_name().split(".")[0] != NAME.split(".")[0]
     assert SigningKeys(Keyring(lines[:1])).raw("wh1", NAME) is None
-    for unsound in ("", "x", NAME + "0", NAME.upper()):
-        assert KEYS.shown("wh1", unsound) is None
+    for invalid in ("", "x", NAME + "0", NAME.upper()):
+        assert KEYS.shown("wh1", invalid) is None
 
 
 @pytest.mark.parametrize("status", [200, 201, 202, 204, 299])
 async def test_any_2xx_is_success(status: int) -> None:
     async with receiving() as receiver, posting() as poster:
-        receiver.behave = answering(status)
+        receiver.behave = responding(status)
         assert result_of(await poster.post(receiver.url, message("1.0"), [RAW])) == Delivered()
 
 
 @pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
 async def test_a_redirect_is_a_failure_and_not_followed(status: int) -> None:
     async with receiving() as receiver, posting() as poster:
-        receiver.behave = answering(status, Location=f"http://127.0.0.1:{receiver.port}/other")
+        receiver.behave = responding(status, Location=f"http://127.0.0.1:{receiver.port}/other")
         answer = await poster.post(receiver.url, message("1.0"), [RAW])
         assert isinstance(result_of(answer), Retry) and answer.status == status
         assert [sent.path for sent in receiver.received] == ["/hook"]
@@ -166,7 +166,7 @@ async def test_a_redirect_is_a_failure_and_not_followed(status: int) -> None:
 async def test_retry_after(text: str, low: int, high: int) -> None:
     async with receiving() as receiver, posting() as poster:
         in_a_minute = formatdate(time.time() + 60, usegmt=True)
-        receiver.behave = answering(503, Retry_After=in_a_minute if text == "in a minute" else text)
+        receiver.behave = responding(503, Retry_After=in_a_minute if text == "in a minute" else text)
         answer = await poster.post(receiver.url, message("1.0"), [RAW])
         assert answer.retry_after_ms is not None and low <= answer.retry_after_ms <= high + 30_000 * (
             high > low
@@ -176,7 +176,7 @@ async def test_retry_after(text: str, low: int, high: int) -> None:
 @pytest.mark.parametrize("text", ["soon", "-1", "1e9", "99999999999", "Mon, 99 Foo 2026", "Ж"])
 async def test_an_unsound_retry_after_counts_as_absent(text: str) -> None:
     async with receiving() as receiver, posting() as poster:
-        receiver.behave = answering(429, Retry_After=text)
+        receiver.behave = responding(429, Retry_After=text)
         assert (await poster.post(receiver.url, message("1.0"), [RAW])).retry_after_ms is None
 
 
@@ -254,7 +254,7 @@ async def test_a_compressed_bomb_is_not_unpacked() -> None:
 
 async def test_cookies_are_not_kept() -> None:
     async with receiving() as receiver, posting() as poster:
-        receiver.behave = answering(204, Set_Cookie="a=1")
+        receiver.behave = responding(204, Set_Cookie="a=1")
         for _ in range(2):
             await poster.post(receiver.url, message("1.0"), [RAW])
         assert "cookie" not in receiver.received[1].headers
@@ -308,9 +308,15 @@ def sink_of(url: str, **settings: Any) -> Sink:
 
 def delivery_to(sink: Sink, now_ms: int) -> Delivery:
     """Of a booking."""
-    story = story_of(EVERY_EVENT[0])
+    public_event = to_public_event(EVERY_EVENT[0])
     return Delivery(
-        sink, (7, 0), EVERY_EVENT[0], cloud_event("demo", (7, 0), story, story), 1, now_ms, State()
+        sink,
+        (7, 0),
+        EVERY_EVENT[0],
+        cloud_event("demo", (7, 0), public_event, public_event),
+        1,
+        now_ms,
+        State(),
     )
 
 
@@ -349,7 +355,7 @@ async def test_the_courier_signs_with_the_keys_of_the_moment() -> None:
         assert receiver.received[0].verify(SHOWN or "")["id"] == receiver.received[0].id == "7.0"
         result = await transport.deliver(delivery_to(sink_of(receiver.url, keys=lost), now_ms))
         assert isinstance(result, Retry) and result.away and "rotate" in result.why
-        receiver.behave = answering(410)
+        receiver.behave = responding(410)
         assert isinstance(
             await transport.deliver(delivery_to(sink_of(receiver.url), now_ms)), PermanentFailure
         )
@@ -446,8 +452,8 @@ async def test_the_reason_of_a_chat_is_shown(chat: Chat, status: int, body: str,
 def test_a_chat_is_told_of_bookings_alone() -> None:
     transport = WebhookTransport(KEYS, WebhookPoster(LOOPBACK))
     sink = sink_of("http://a.test/", chat="slack")
-    told = [type(each).__name__ for each in EVERY_EVENT if transport.wants(sink, (7, 0), each, State())]
-    assert told == [
+    events = [type(each).__name__ for each in EVERY_EVENT if transport.wants(sink, (7, 0), each, State())]
+    assert events == [
         "SeatBooked", "BookingMoved", "BookingCancelled", "BookingAffected", "BookingCheckedIn", "BookingReleased", "BookingRequested",
         "BookingApproved", "BookingDeclined",
     ]  # fmt: skip

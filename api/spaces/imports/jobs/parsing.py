@@ -12,7 +12,7 @@ from functools import partial
 
 from msgspec import DecodeError, msgpack
 
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.jobs import worker
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row, Table
@@ -49,20 +49,20 @@ class ParsedFile:
 
 
 async def parse(
-    task: worker.Task, pieces: list[bytes], progress: Callable[[int, int], None]
+    task: worker.Task, chunks: list[bytes], progress: Callable[[int, int], None]
 ) -> ParsedFile | worker.Unreadable:
-    """Takes the file out of `pieces`. `progress` is called on a thread. Raises `Refusal` if the process fails."""
+    """Takes the file out of `chunks`. `progress` is called on a thread. Raises `ApiError` if the process fails."""
     # `Popen` uses vfork, whereas the event loop's own subprocesses would copy the page tables of the whole state.
     process = subprocess.Popen(  # noqa: S603, ASYNC220 - our own module
         [sys.executable, "-P", "-m", worker.__name__], stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
-    talk = asyncio.get_running_loop().run_in_executor(None, _talk, process, task, pieces, progress)
+    talk = asyncio.get_running_loop().run_in_executor(None, _talk, process, task, chunks, progress)
     try:
         async with asyncio.timeout(MAX_PARSING_SECONDS):
             return await talk
     except (OSError, DecodeError) as error:  # a timeout too
         detail = "The file could not be read within the node's time and memory limits. Split it, or save it as CSV."
-        raise Refusal("internal", detail) from error
+        raise ApiError("internal", detail) from error
     finally:
         process.kill()
 
@@ -70,7 +70,7 @@ async def parse(
 def _talk(
     process: subprocess.Popen[bytes],
     task: worker.Task,
-    pieces: list[bytes],
+    chunks: list[bytes],
     progress: Callable[[int, int], None],
 ) -> ParsedFile | worker.Unreadable:
     assert process.stdin is not None
@@ -78,8 +78,8 @@ def _talk(
     with process:
         with suppress(BrokenPipeError), process.stdin:  # its output then ends early
             worker.send(process.stdin, task)
-            process.stdin.writelines(pieces)
-        pieces.clear()
+            process.stdin.writelines(chunks)
+        chunks.clear()
         return collect(task, partial(worker.receive, process.stdout), progress)
 
 

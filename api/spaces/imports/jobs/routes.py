@@ -7,21 +7,21 @@ from aiohttp import web
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.problems import Refusal
-from deskraft.api.core.responses import empty_answer, json_answer
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.responses import empty_response, json_response
 from deskraft.api.core.routes import Routes
 from deskraft.api.spaces.imports.jobs.runner import Caller, ImportJobs, Job
-from deskraft.api.spaces.imports.schemas import MAX_PIECE_BODY_BYTES, FilePieceBody, ImportJobBody
+from deskraft.api.spaces.imports.schemas import MAX_CHUNK_BODY_BYTES, FilePieceBody, ImportJobBody
 from deskraft.wire.tables import ImportJobView
 
 JOBS = "/api/v1/admin/import-jobs"
 JOB = JOBS + "/{job_id}"
 _PROBLEMS = ("forbidden", "job-not-here")
 
-CALLS = Routes()
+ROUTES = Routes()
 
 
-@CALLS.post(
+@ROUTES.post(
     JOBS,
     "Create a job that imports a large file",
     {201: ImportJobView},
@@ -35,34 +35,34 @@ async def create_job(context: RequestContext, body: ImportJobBody) -> web.Respon
     After an interruption, send it again as a new job, to any node: rows that are stored already count as unchanged.
     """
     job = context.services.features[ImportJobs].create(await _caller(context), body)
-    return json_answer(job.view(), context.index, status=201, extra=[("Location", f"{JOBS}/{job.id}")])
+    return json_response(job.view(), context.index, status=201, extra=[("Location", f"{JOBS}/{job.id}")])
 
 
-@CALLS.put(
+@ROUTES.put(
     JOB + "/file",
     "Upload the next chunk of an import job's file",
     {200: ImportJobView},
     body=FilePieceBody,
-    max_body_bytes=MAX_PIECE_BODY_BYTES,
+    max_body_bytes=MAX_CHUNK_BODY_BYTES,
     max_body_values=10,
     problems=_PROBLEMS,
     keyed=False,
     example={"offset": 0, "data": "bG9naW4KYWRhCg=="},
 )
-async def send_piece(context: RequestContext, body: FilePieceBody) -> web.Response:
+async def send_chunk(context: RequestContext, body: FilePieceBody) -> web.Response:
     """Send the chunks in order; repeating one is harmless. The job starts with the last."""
     job = _job(context, await _caller(context))
     job.receive(body.offset, body.data)
-    return json_answer(job.view(), context.index)
+    return json_response(job.view(), context.index)
 
 
-@CALLS.get(JOB, "Get the progress and result of an import job", {200: ImportJobView}, problems=_PROBLEMS)
+@ROUTES.get(JOB, "Get the progress and result of an import job", {200: ImportJobView}, problems=_PROBLEMS)
 async def get_job(context: RequestContext, _: None) -> web.Response:
     job = _job(context, await _caller(context))
-    return json_answer(job.view(), context.services.replica.applied_index)
+    return json_response(job.view(), context.services.replica.applied_index)
 
 
-@CALLS.post(
+@ROUTES.post(
     JOB + "/start",
     "Import the file of a dry run",
     {200: ImportJobView},
@@ -76,14 +76,14 @@ async def start_job(context: RequestContext, _: EmptyBody) -> web.Response:
     caller = await _caller(context)
     job = _job(context, caller)
     job.start(caller)
-    return json_answer(job.view(), context.index)
+    return json_response(job.view(), context.index)
 
 
-@CALLS.delete(JOB, "Stop and delete an import job", {204: None}, problems=_PROBLEMS, keyed=False)
+@ROUTES.delete(JOB, "Stop and delete an import job", {204: None}, problems=_PROBLEMS, keyed=False)
 async def delete_job(context: RequestContext, _: None) -> web.Response:
     """What it has imported stays."""
-    context.services.features[ImportJobs].forget(_job(context, await _caller(context)))
-    return empty_answer(context.index)
+    context.services.features[ImportJobs].purge(_job(context, await _caller(context)))
+    return empty_response(context.index)
 
 
 async def _caller(context: RequestContext) -> Caller:
@@ -94,5 +94,5 @@ async def _caller(context: RequestContext) -> Caller:
 def _job(context: RequestContext, caller: Caller) -> Job:
     job = context.services.features[ImportJobs].find(context.request.match_info["job_id"], caller.user_id)
     if job is None:
-        raise Refusal("job-not-here")
+        raise ApiError("job-not-here")
     return job

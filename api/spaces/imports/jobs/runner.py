@@ -11,14 +11,14 @@ from functools import partial
 from itertools import count, islice
 from typing import TypeVar
 
-from deskraft.api.core.problems import KINDS, Refusal
+from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.spaces.imports.jobs import parsing, worker
 from deskraft.api.spaces.imports.plans import SKIPPED, first_lines
 from deskraft.api.spaces.imports.review import ROWS_A_TURN, Entry, Review, fits_one_entry
 from deskraft.api.spaces.imports.schemas import ImportJobBody, options_of
 from deskraft.node.replica import (
-    NoRoomError,
+    DiskFullError,
     NotYetError,
     OutcomeUnknownError,
     OverloadedError,
@@ -81,13 +81,13 @@ class Job:
         )
         self._one_at_a_time = one_at_a_time
         self._status, self._done, self._total = "receiving", 0, body.size
-        self._pieces: list[bytes] = []
+        self._chunks: list[bytes] = []
         self._file: parsing.ParsedFile | None = None
         self._running: asyncio.Task[None] | None = None
         self._keys = (f"import {self.id} {number}" for number in count())
         self._added = self._changed = 0
         self._result: ImportView | None = None
-        self._refusal: Refusal | None = None
+        self._refusal: ApiError | None = None
         if body.size > MAX_JOB_FILE_BYTES:
             megabytes = str(MAX_JOB_FILE_BYTES // 2**20)
             self._refuse(
@@ -111,18 +111,18 @@ class Job:
         return ImportJobView(self.id, self._status, self._done, self._total, self._result, code, detail)
 
     def receive(self, offset: int, data: bytes) -> None:
-        """Take the next piece of the file; one that has arrived before is ignored. The last one starts the work. Raises `Refusal`."""
+        """Take the next chunk of the file; one that has arrived before is ignored. The last one starts the work. Raises `ApiError`."""
         if self._status != "receiving" or offset + len(data) <= self._done:
             return
         if offset != self._done:
-            raise Refusal(
+            raise ApiError(
                 "invalid-body", errors=[("/offset", f"must be {self._done}, the bytes received so far")]
             )
         if offset + len(data) > self._total:
-            raise Refusal(
+            raise ApiError(
                 "invalid-body", errors=[("/data", f"exceeds the file's size of {self._total} bytes")]
             )
-        self._pieces.append(data)
+        self._chunks.append(data)
         self._done += len(data)
         if self._done == self._total:
             self._begin("reading")
@@ -158,11 +158,11 @@ class Job:
     async def _run(self) -> None:
         try:
             await self._read_and_import()
-        except Refusal as refusal:
+        except ApiError as refusal:
             self._status, self._refusal = "stopped", refusal
         except Exception:
             log.exception("event=internal-error incident=%s in an import job", self.id)
-            self._status, self._refusal = "stopped", Refusal("internal", f"It has been logged as {self.id}.")
+            self._status, self._refusal = "stopped", ApiError("internal", f"It has been logged as {self.id}.")
         finally:
             self.asked_at = time.monotonic()
             if self._status != "checked":
@@ -171,7 +171,7 @@ class Job:
     async def _read_and_import(self) -> None:
         if self._file is None:
             async with self._one_at_a_time:
-                found = await parsing.parse(self._task, self._pieces, partial(self._advance, "reading"))
+                found = await parsing.parse(self._task, self._chunks, partial(self._advance, "reading"))
             if isinstance(found, worker.Unreadable):
                 self._refuse(found)
                 return
@@ -189,7 +189,7 @@ class Job:
             if end is not None and (end[0] != "checked" or self._dry_run):
                 self._status, self._result = end
                 return
-        raise Refusal("rules-changed")
+        raise ApiError("rules-changed")
 
     async def _check_and_apply(
         self, file: parsing.ParsedFile, review: Review
@@ -202,7 +202,7 @@ class Job:
         if review.errors and self._added + self._changed:
             first = first_lines(review.errors)[0]
             detail = f"After a concurrent change, line {first.line} was rejected: {first.detail}."
-            raise Refusal("import-refused", detail)
+            raise ApiError("import-refused", detail)
         if review.errors or self._dry_run:
             return "refused" if review.errors else "checked", review.preview(rows, reading)
         if await self._apply(review):
@@ -235,7 +235,7 @@ class Job:
         if outcome.code == "rules-changed":
             return False
         if not isinstance(result, Imported):
-            raise Refusal(outcome.code)
+            raise ApiError(outcome.code)
         if refused := dict(result.refused):
             for number, code in refused.items():
                 detail = f"skipped, because of a change during the import: {KINDS[code].title}"
@@ -264,18 +264,18 @@ class Job:
 
 
 async def _patiently(attempt: Callable[[], Awaitable[T]]) -> T:
-    """Repeat it through elections and overload. Raises `Refusal`."""
+    """Repeat it through elections and overload. Raises `ApiError`."""
     give_up_at = time.monotonic() + PATIENCE_SECONDS
     while True:
         try:
             return await attempt()
-        except NoRoomError:
-            raise Refusal("no-room") from None
+        except DiskFullError:
+            raise ApiError("no-room") from None
         except NotYetError as error:
-            raise Refusal("not-yet", str(error)) from None
+            raise ApiError("not-yet", str(error)) from None
         except (UnavailableError, OutcomeUnknownError, OverloadedError) as error:
             if time.monotonic() >= give_up_at:
-                raise Refusal("unavailable", str(error)) from None
+                raise ApiError("unavailable", str(error)) from None
         await asyncio.sleep(_RETRY_SECONDS)
 
 
@@ -289,15 +289,15 @@ class ImportJobs:
         self._parsing = asyncio.Lock()
 
     def create(self, caller: Caller, body: ImportJobBody) -> Job:
-        """A job that waits for its file. Raises `Refusal`."""
+        """A job that waits for its file. Raises `ApiError`."""
         job = Job(self._replica, caller, body, self._parsing)
         if len(self._jobs) >= MAX_JOBS:
             idle = [each for each in self._jobs.values() if not each.is_running]
             if not idle:
-                raise Refusal(
+                raise ApiError(
                     "overloaded", "This node is busy with other imports. Try again when one has finished."
                 )
-            self.forget(min(idle, key=lambda each: each.asked_at))
+            self.purge(min(idle, key=lambda each: each.asked_at))
         self._jobs[job.id] = job
         self._expire(job)
         return job
@@ -310,7 +310,7 @@ class ImportJobs:
         job.asked_at = time.monotonic()
         return job
 
-    def forget(self, job: Job) -> None:
+    def purge(self, job: Job) -> None:
         """Stop a job, and free its file."""
         job.cancel()
         del self._jobs[job.id]
@@ -319,11 +319,11 @@ class ImportJobs:
     def close(self) -> None:
         """Stop all."""
         for job in list(self._jobs.values()):
-            self.forget(job)
+            self.purge(job)
 
     def _expire(self, job: Job) -> None:
         left = JOB_KEPT_SECONDS - (0 if job.is_running else time.monotonic() - job.asked_at)
         if left <= 0:
-            self.forget(job)
+            self.purge(job)
         else:
             self._timers[job.id] = asyncio.get_running_loop().call_later(left, self._expire, job)

@@ -14,7 +14,7 @@ from typing import IO, Literal
 from msgspec import Struct, msgpack
 
 from deskraft.api.auth.login_names import canonical_login
-from deskraft.api.core.problems import Refusal
+from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.reader.columns import Header
 from deskraft.api.spaces.imports.reader.delimited import Record
 from deskraft.api.spaces.imports.reader.errors import LineError
@@ -170,7 +170,7 @@ def _groups(rows: Iterator[Row], key: Callable[[Row], str]) -> Iterable[list[Row
 def _login_key(row: Row) -> str:
     try:
         return canonical_login(row.get("login"))[1]
-    except Refusal:
+    except ApiError:
         return f" {row.line}"  # no login has a space
 
 

@@ -2,7 +2,7 @@
 // momentum, keys and scroll bars, and a finger on a fitted plan still scrolls the page.
 
 import { el, icon, svg } from "../dom.js";
-import { say } from "../i18n.js";
+import { translate } from "../i18n.js";
 
 const STEP = 1.6;
 const FITTED_PIXELS = 77; // a usual desk's side at most, until somebody zooms
@@ -42,9 +42,9 @@ export class Viewport {
     this.buttons = el(
       "div",
       { class: "plan-zoom" },
-      button("minus", say("plan.zoomOut"), 1 / STEP),
-      button("plus", say("plan.zoomIn"), STEP),
-      button("fit", say("plan.fit"), 0),
+      button("minus", translate("plan.zoomOut"), 1 / STEP),
+      button("plus", translate("plan.zoomIn"), STEP),
+      button("fit", translate("plan.fit"), 0),
     );
     this.node.addEventListener("keydown", (event) => {
       const by = { "+": STEP, "=": STEP, "-": 1 / STEP, 0: 0 }[event.key];

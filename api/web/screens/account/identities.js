@@ -1,10 +1,10 @@
 // One's links to identity providers. The card is there only where the cluster has some.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { renew } from "../../lib/session.js";
 import { busy, problemText } from "../../lib/ui.js";
 import { passwordField } from "./password.js";
@@ -20,7 +20,7 @@ export const hasPassword = () => withPassword;
 export async function showIdentities(container) {
   withPassword = true;
   // The other cards say what is wrong; a member that is not upgraded yet lacks the call.
-  const { body } = await ask("GET", PATH).catch(() => ({ body: null }));
+  const { body } = await apiRequest("GET", PATH).catch(() => ({ body: null }));
   if (!body?.providers.length) return;
   withPassword = body.has_password;
   const rows = body.providers.map((provider) =>
@@ -33,14 +33,15 @@ export async function showIdentities(container) {
   const password = container.querySelector(".card.password");
   password.hidden = !withPassword;
   container.querySelector(".identities")?.remove();
-  password.after(card("identities", say("sso.title"), el("ul", { class: "items" }, rows)));
+  password.after(card("identities", translate("sso.title"), el("ul", { class: "items" }, rows)));
 }
 
 function row({ id, name }, linked, container) {
-  const text = say(linked ? "sso.unlink" : "sso.link");
+  const text = translate(linked ? "sso.unlink" : "sso.link");
   const unlink = async () => {
-    if (!(await confirmDialog(say("sso.unlinkSure", { name }), { danger: true, confirm: text }))) return;
-    await ask("DELETE", `${PATH}/${id}`);
+    if (!(await confirmDialog(translate("sso.unlinkSure", { name }), { danger: true, confirm: text })))
+      return;
+    await apiRequest("DELETE", `${PATH}/${id}`);
     if (await renew()) await showIdentities(container);
   };
   const button = el("button", {
@@ -56,7 +57,7 @@ function row({ id, name }, linked, container) {
       "div",
       { class: "what" },
       el("strong", { text: name }),
-      el("span", { text: say(linked ? "sso.linked" : "sso.notLinked") }),
+      el("span", { text: translate(linked ? "sso.linked" : "sso.notLinked") }),
     ),
     !linked || linked.by_user ? el("div", { class: "acts" }, button) : null,
   );
@@ -64,7 +65,7 @@ function row({ id, name }, linked, container) {
 
 function link(id, name) {
   const begin = async (password) =>
-    location.assign((await ask("POST", `${PATH}/${id}`, { body: { password } })).body.path);
+    location.assign((await apiRequest("POST", `${PATH}/${id}`, { body: { password } })).body.path);
   if (!withPassword) return begin("");
   const password = passwordField("current-password");
   const notice = el("p", { class: "problem", role: "alert" });
@@ -75,8 +76,8 @@ function link(id, name) {
     return false;
   };
   return dialog({
-    title: `${say("sso.link")}: ${name}`,
-    content: el("div", { class: "stack" }, labelled(say("sso.passwordHere"), password.field), notice),
-    actions: [{ text: say("admin.dismiss") }, { text: say("join.next"), kind: "main", act }],
+    title: `${translate("sso.link")}: ${name}`,
+    content: el("div", { class: "stack" }, labelled(translate("sso.passwordHere"), password.field), notice),
+    actions: [{ text: translate("admin.dismiss") }, { text: translate("join.next"), kind: "main", act }],
   });
 }

@@ -5,12 +5,12 @@
 // others usable. With a one-time password only the password, the sessions and the erasing work; the API says
 // so, and the cards say it on.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, chip, labelled, placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { clear, el, icon } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { endBy, user } from "../../lib/session.js";
 import { localMoment, nearMoment } from "../../lib/time.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
@@ -35,10 +35,10 @@ function show(container) {
     el(
       "header",
       { class: "view-head" },
-      el("h1", { text: say("account.title") }),
+      el("h1", { text: translate("account.title") }),
       el("p", {
         class: "quiet",
-        text: say("account.who", { login: user().login, role: say(`account.${user().role}`) }),
+        text: translate("account.who", { login: user().login, role: translate(`account.${user().role}`) }),
       }),
     ),
     el(
@@ -71,31 +71,31 @@ function sessionsCard(list) {
   const everywhere = el("button", {
     type: "button",
     class: "danger",
-    text: say("account.everywhere"),
+    text: translate("account.everywhere"),
     on: {
       click: () =>
         busy(everywhere, async () => {
           if (
-            !(await confirmDialog(say("account.everywhereSure"), {
+            !(await confirmDialog(translate("account.everywhereSure"), {
               danger: true,
-              confirm: say("account.everywhere"),
+              confirm: translate("account.everywhere"),
             }))
           )
             return;
-          await endBy(() => ask("POST", "/api/v1/auth/logout-everywhere", { body: {} }));
+          await endBy(() => apiRequest("POST", "/api/v1/auth/logout-everywhere", { body: {} }));
         }),
     },
   });
   loadSessions(list);
   return card(
     "sessions",
-    say("account.sessions"),
-    el("p", { class: "quiet", text: say("account.sessionsHint") }),
+    translate("account.sessions"),
+    el("p", { class: "quiet", text: translate("account.sessionsHint") }),
     list,
     el(
       "div",
       { class: "acts" },
-      el("a", { class: "button", href: "#/security", text: say("admin.security") }),
+      el("a", { class: "button", href: "#/security", text: translate("admin.security") }),
       everywhere,
     ),
   );
@@ -103,7 +103,7 @@ function sessionsCard(list) {
 
 async function loadSessions(list) {
   try {
-    const { body } = await ask("GET", "/api/v1/me/sessions");
+    const { body } = await apiRequest("GET", "/api/v1/me/sessions");
     const newest = body.items.sort(
       (one, other) =>
         Number(other.current) - Number(one.current) || other.refreshed_at.localeCompare(one.refreshed_at),
@@ -125,13 +125,13 @@ function sessionRow(session, list) {
   const end = el("button", {
     type: "button",
     class: "danger",
-    "aria-label": `${say("account.end")}: ${say("account.since", { when: since })}`,
-    text: say("account.end"),
+    "aria-label": `${translate("account.end")}: ${translate("account.since", { when: since })}`,
+    text: translate("account.end"),
     on: {
       click: () =>
         busy(end, async () => {
-          await ask("DELETE", `/api/v1/me/sessions/${encodeURIComponent(session.id)}`);
-          toast(say("account.ended"));
+          await apiRequest("DELETE", `/api/v1/me/sessions/${encodeURIComponent(session.id)}`);
+          toast(translate("account.ended"));
           await loadSessions(list);
           list.querySelector("button")?.focus();
         }),
@@ -143,18 +143,18 @@ function sessionRow(session, list) {
     el(
       "div",
       { class: "what" },
-      el("strong", { text: say(session.current ? "account.here" : "account.elsewhere") }),
-      el("span", { text: say("account.since", { when: since }) }),
+      el("strong", { text: translate(session.current ? "account.here" : "account.elsewhere") }),
+      el("span", { text: translate("account.since", { when: since }) }),
       session.address ? el("span", { text: originText(session) }) : null,
       el("span", {
         class: "quiet",
-        text: say("account.until", {
+        text: translate("account.until", {
           seen: nearMoment(session.refreshed_at),
           until: nearMoment(session.expires_at),
         }),
       }),
     ),
-    session.current ? chip("good", "●", say("account.current")) : el("div", { class: "acts" }, end),
+    session.current ? chip("good", "●", translate("account.current")) : el("div", { class: "acts" }, end),
   );
 }
 
@@ -165,12 +165,12 @@ function dataCard() {
     "button",
     { type: "button", on: { click: () => busy(button, download) } },
     icon("download"),
-    say("account.export"),
+    translate("account.export"),
   );
   return card(
     "data",
-    say("account.data"),
-    el("p", { class: "quiet", text: say("account.dataHint") }),
+    translate("account.data"),
+    el("p", { class: "quiet", text: translate("account.dataHint") }),
     el("div", { class: "acts" }, button),
   );
 }
@@ -180,29 +180,29 @@ function dataCard() {
  * is more than MAX_PARTS.
  */
 async function download() {
-  const { body: whole } = await ask("GET", EXPORT);
+  const { body: whole } = await apiRequest("GET", EXPORT);
   for (let part = 1; whole.next && part < MAX_PARTS; part += 1) {
-    const { body } = await ask("GET", `${EXPORT}?cursor=${encodeURIComponent(whole.next)}`);
+    const { body } = await apiRequest("GET", `${EXPORT}?cursor=${encodeURIComponent(whole.next)}`);
     for (const list of ["bookings", "series"]) whole[list].push(...body[list]);
     Object.assign(whole.histories, body.histories);
     whole.next = body.next;
   }
-  if (whole.next) toast(say("account.exportCut"), { kind: "bad" });
+  if (whole.next) toast(translate("account.exportCut"), { kind: "bad" });
   saveFile(`${JSON.stringify(whole, null, 2)}\n`, "application/json", "deskraft-export.json");
-  toast(say("account.exported", { count: whole.bookings.length }));
+  toast(translate("account.exported", { count: whole.bookings.length }));
 }
 
 function eraseCard() {
   const button = el("button", {
     type: "button",
     class: "danger",
-    text: say("account.erase"),
+    text: translate("account.erase"),
     on: { click: openErase },
   });
   return card(
     "erase",
-    say("account.eraseTitle"),
-    el("p", { class: "quiet", text: say("account.eraseHint") }),
+    translate("account.eraseTitle"),
+    el("p", { class: "quiet", text: translate("account.eraseHint") }),
     el("div", { class: "acts" }, button),
   );
 }
@@ -220,27 +220,27 @@ function openErase() {
   const content = el(
     "div",
     { class: "stack" },
-    el("p", { text: say("account.eraseSure") }),
-    labelled(say("account.typeLogin", { login: user().login }), login),
-    hasPassword() && labelled(say("account.password"), password.field),
+    el("p", { text: translate("account.eraseSure") }),
+    labelled(translate("account.typeLogin", { login: user().login }), login),
+    hasPassword() && labelled(translate("account.password"), password.field),
     notice,
   );
   const opened = dialog({
-    title: say("account.eraseTitle"),
+    title: translate("account.eraseTitle"),
     content,
     actions: [
-      { text: say("admin.dismiss") },
+      { text: translate("admin.dismiss") },
       {
-        text: say("account.eraseDo"),
+        text: translate("account.eraseDo"),
         kind: "danger",
         act: async () => {
           try {
-            await endBy(() => ask("DELETE", "/api/v1/me", { body: { password: password.value() } }));
+            await endBy(() => apiRequest("DELETE", "/api/v1/me", { body: { password: password.value() } }));
           } catch (problem) {
             notice.textContent = problemText(problem); // a toast would be behind the dialog
             return false;
           }
-          toast(say("account.erased"));
+          toast(translate("account.erased"));
           return true;
         },
       },

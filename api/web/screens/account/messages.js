@@ -1,11 +1,11 @@
 // What one is told by mail: an address, proved by a code, what to hear of, and when to be reminded. A form
 // over GET and PUT /api/v1/me/notifications.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, chip, labelled, placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog, mayLeave } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
-import { apiLanguage, say } from "../../lib/i18n.js";
+import { apiLanguage, translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
@@ -21,15 +21,15 @@ export function messagesCard() {
   load(body);
   return card(
     "messages",
-    say("messages.title"),
-    el("p", { class: "quiet", text: say("messages.hint") }),
+    translate("messages.title"),
+    el("p", { class: "quiet", text: translate("messages.hint") }),
     body,
   );
 }
 
 async function load(body) {
   try {
-    draw(body, (await ask("GET", PATH)).body);
+    draw(body, (await apiRequest("GET", PATH)).body);
   } catch (problem) {
     clear(body).append(trouble(problem, () => load(body)));
   }
@@ -55,7 +55,7 @@ function draw(body, settings) {
     el(
       "p",
       { role: "status" },
-      chip(state[0], state[1], say(`messages.${state[2]}`, { address: settings.address })),
+      chip(state[0], state[1], translate(`messages.${state[2]}`, { address: settings.address })),
     ),
     waits ? codeForm(body) : "",
     settings.available || settings.address || isStaff() ? settingsForm(body, settings) : "",
@@ -72,7 +72,7 @@ function codeForm(body) {
     autocapitalize: "characters",
     spellcheck: "false",
   });
-  const confirm = el("button", { type: "submit", class: "main", text: say("messages.confirm") });
+  const confirm = el("button", { type: "submit", class: "main", text: translate("messages.confirm") });
   return el(
     "form",
     {
@@ -82,13 +82,13 @@ function codeForm(body) {
           event.preventDefault();
           busy(confirm, async () => {
             if (!(await mayLeave(body))) return;
-            draw(body, (await ask("POST", `${PATH}/confirm`, { body: { code: code.value } })).body);
-            toast(say("messages.addressConfirmed"));
+            draw(body, (await apiRequest("POST", `${PATH}/confirm`, { body: { code: code.value } })).body);
+            toast(translate("messages.addressConfirmed"));
           });
         },
       },
     },
-    labelled(say("messages.code"), code),
+    labelled(translate("messages.code"), code),
     confirm,
   );
 }
@@ -96,8 +96,8 @@ function codeForm(body) {
 /** "30 minutes before", "2 hours before". */
 const beforeName = (minutes) =>
   minutes % 60
-    ? say("messages.before", { count: minutes })
-    : say("messages.beforeHours", { count: minutes / 60 });
+    ? translate("messages.before", { count: minutes })
+    : translate("messages.beforeHours", { count: minutes / 60 });
 
 function settingsForm(body, settings) {
   const address = el("input", {
@@ -122,7 +122,7 @@ function settingsForm(body, settings) {
   );
   const minutes = [...new Set([...REMINDERS, settings.remind_minutes])].sort((one, other) => one - other);
   const remind = select(
-    minutes.map((each) => [each, each ? beforeName(each) : say("messages.never")]),
+    minutes.map((each) => [each, each ? beforeName(each) : translate("messages.never")]),
     settings.remind_minutes,
   );
   const desk = isStaff();
@@ -137,7 +137,7 @@ function settingsForm(body, settings) {
       draw(
         body,
         (
-          await ask("PUT", PATH, {
+          await apiRequest("PUT", PATH, {
             body: {
               address: address.value.trim() || null,
               language: tongue.value,
@@ -149,16 +149,21 @@ function settingsForm(body, settings) {
           })
         ).body,
       );
-      toast(say(values.address === null ? "messages.forgotten" : "messages.saved"));
+      toast(translate(values.address === null ? "messages.forgotten" : "messages.saved"));
     });
-  const save = el("button", { type: "submit", class: "main", text: say("messages.save") });
+  const save = el("button", { type: "submit", class: "main", text: translate("messages.save") });
   const stop = el("button", {
     type: "button",
     class: "danger",
-    text: say("messages.stop"),
+    text: translate("messages.stop"),
     on: {
       click: async () => {
-        if (await confirmDialog(say("messages.stopSure"), { danger: true, confirm: say("messages.stop") }))
+        if (
+          await confirmDialog(translate("messages.stopSure"), {
+            danger: true,
+            confirm: translate("messages.stop"),
+          })
+        )
           put(stop, { address: null });
       },
     },
@@ -178,20 +183,27 @@ function settingsForm(body, settings) {
       el(
         "div",
         { class: "row" },
-        labelled(say("messages.address"), address),
-        labelled(say("messages.language"), tongue),
-        labelled(say("messages.remind"), remind),
+        labelled(translate("messages.address"), address),
+        labelled(translate("messages.language"), tongue),
+        labelled(translate("messages.remind"), remind),
       ),
     el(
       "fieldset",
       {},
-      el("legend", { text: say(mailed ? "messages.kinds" : "bell.title") }),
+      el("legend", { text: translate(mailed ? "messages.kinds" : "bell.title") }),
       boxes
         .filter((each) => mailed || each.value === ASKED) // the others stay as they are
         .map((each) =>
-          el("label", { class: "tick" }, each, el("span", { text: say(`messages.kind.${each.value}`) })),
+          el(
+            "label",
+            { class: "tick" },
+            each,
+            el("span", { text: translate(`messages.kind.${each.value}`) }),
+          ),
         ),
-      mailed && desk && el("label", { class: "tick" }, report, el("span", { text: say("messages.report") })),
+      mailed &&
+        desk &&
+        el("label", { class: "tick" }, report, el("span", { text: translate("messages.report") })),
     ),
     el("div", { class: "acts" }, save, settings.address ? stop : ""),
   );

@@ -1,9 +1,9 @@
 // The user's display name.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { labelled } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { renew, user } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
@@ -16,16 +16,16 @@ export function nameCard() {
     autocomplete: "name",
     value: user().display_name ?? "",
   });
-  const hint = el("span", { class: "quiet", text: say("account.nameHint", { login: user().login }) });
+  const hint = el("span", { class: "quiet", text: translate("account.nameHint", { login: user().login }) });
   const card = formCard(
     "name",
-    say("account.profile"),
-    [labelled(say("app.fullName"), name, hint)],
-    say("account.saveName"),
+    translate("account.profile"),
+    [labelled(translate("app.fullName"), name, hint)],
+    translate("account.saveName"),
     async () => {
-      await ask("PUT", "/api/v1/me/display-name", { body: { display_name: name.value } });
+      await apiRequest("PUT", "/api/v1/me/display-name", { body: { display_name: name.value } });
       fields.saved();
-      toast(say("account.nameSaved"));
+      toast(translate("account.nameSaved"));
       await renew();
     },
   );

@@ -1,10 +1,10 @@
 // Another password. Pasting works, and password managers are told which field is which; what is too weak the
 // server says, in words of the page.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
@@ -34,7 +34,7 @@ export function passwordField(autocomplete, attributes = {}) {
     type: "button",
     class: "quiet",
     "aria-pressed": "false",
-    text: say("account.show"),
+    text: translate("account.show"),
     on: {
       click: () => {
         const shown = input.type === "text";
@@ -60,7 +60,7 @@ export function passwordCard(onChanged) {
     passwordField("new-password", { name: "new", minlength: MIN_CHARACTERS, maxlength: MAX_CHARACTERS }),
   ];
   const notice = el("p", { class: "problem", role: "alert" });
-  const change = el("button", { type: "submit", class: "main", text: say("account.change") });
+  const change = el("button", { type: "submit", class: "main", text: translate("account.change") });
   const form = el(
     "form",
     { class: "stack" },
@@ -72,11 +72,11 @@ export function passwordCard(onChanged) {
       readonly: true,
       hidden: true,
     }), // for password managers
-    labelled(say("account.oldPassword"), old.field),
+    labelled(translate("account.oldPassword"), old.field),
     labelled(
-      say("account.newPassword"),
+      translate("account.newPassword"),
       fresh.field,
-      el("span", { class: "quiet", text: say("account.rule") }),
+      el("span", { class: "quiet", text: translate("account.rule") }),
     ),
     notice,
     el("div", { class: "acts" }, change),
@@ -87,7 +87,7 @@ export function passwordCard(onChanged) {
     busy(change, async () => {
       clear(notice);
       try {
-        await ask("POST", "/api/v1/me/password", {
+        await apiRequest("POST", "/api/v1/me/password", {
           body: { old_password: old.value(), new_password: fresh.value() },
         });
       } catch (problem) {
@@ -98,16 +98,16 @@ export function passwordCard(onChanged) {
       }
       old.clear();
       fresh.clear();
-      toast(say("account.changed"));
+      toast(translate("account.changed"));
       onChanged();
     });
   });
-  return card("password", say("account.passwordTitle"), form);
+  return card("password", translate("account.passwordTitle"), form);
 }
 
 /** Why a password is refused, in words of the page. */
 export function reasonOf(problem) {
   const detail = problem.body.errors?.[0]?.detail || "";
   const word = Object.keys(WEAK).find((each) => detail.includes(each));
-  return problem.code === "weak-password" && word ? say(WEAK[word]) : problemText(problem);
+  return problem.code === "weak-password" && word ? translate(WEAK[word]) : problemText(problem);
 }

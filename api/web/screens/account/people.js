@@ -1,9 +1,9 @@
 // Who may book for one, and of whose bookings one is told: lists with a button to take each out, and a field for one more.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
 
@@ -11,32 +11,32 @@ import { busy, toast } from "../../lib/ui.js";
 export const deputiesCard = () =>
   peopleCard(
     "deputies",
-    [say("deputies.title"), say("deputies.hint")],
+    [translate("deputies.title"), translate("deputies.hint")],
     (answer) => [answer.deputies, answer.represents],
-    (people) => say("deputies.you", { people }),
+    (people) => translate("deputies.you", { people }),
   );
 
 /** Of whose bookings one is told. */
 export const colleaguesCard = () =>
   peopleCard(
     "colleagues",
-    [say("colleagues.title"), say("colleagues.hint")],
+    [translate("colleagues.title"), translate("colleagues.hint")],
     (answer) => [answer.colleagues, answer.followers],
-    (people) => say("colleagues.you", { people }),
+    (people) => translate("colleagues.you", { people }),
   );
 
 /**
  * A card, which fills itself. `parts(answer)` are the people that are chosen and those who have chosen one; `told(logins)`
  * says who the second ones are.
  */
-function peopleCard(name, [title, hint], parts, told) {
+function peopleCard(name, [title, hint], parts, describeOthers) {
   const path = `/api/v1/me/${name}`;
   const body = el("div", {}, placeholder(1));
   const load = async () => {
     try {
-      draw(body, ...parts((await ask("GET", path)).body), told, async (logins) => {
-        await ask("PUT", path, { body: { logins } });
-        toast(say("deputies.saved"));
+      draw(body, ...parts((await apiRequest("GET", path)).body), describeOthers, async (logins) => {
+        await apiRequest("PUT", path, { body: { logins } });
+        toast(translate("deputies.saved"));
         await load();
       });
     } catch (problem) {
@@ -47,7 +47,7 @@ function peopleCard(name, [title, hint], parts, told) {
   return card(name, title, el("p", { class: "quiet", text: hint }), body);
 }
 
-function draw(body, chosen, others, told, set) {
+function draw(body, chosen, others, describeOthers, set) {
   const logins = chosen.map((each) => each.login);
   const login = el("input", {
     type: "text",
@@ -58,7 +58,7 @@ function draw(body, chosen, others, told, set) {
     autocapitalize: "none",
     spellcheck: "false",
   });
-  const add = el("button", { type: "submit", text: say("deputies.add") });
+  const add = el("button", { type: "submit", text: translate("deputies.add") });
   clear(body).append(
     el(
       "ul",
@@ -67,8 +67,8 @@ function draw(body, chosen, others, told, set) {
         const remove = el("button", {
           type: "button",
           class: "danger",
-          "aria-label": `${say("deputies.remove")}: ${nameOf(each)}`,
-          text: say("deputies.remove"),
+          "aria-label": `${translate("deputies.remove")}: ${nameOf(each)}`,
+          text: translate("deputies.remove"),
           on: { click: () => busy(remove, () => set(logins.filter((other) => other !== each.login))) },
         });
         return el(
@@ -90,9 +90,9 @@ function draw(body, chosen, others, told, set) {
           },
         },
       },
-      labelled(say("deputies.login"), login),
+      labelled(translate("deputies.login"), login),
       add,
     ),
-    others.length ? el("p", { text: told(others.map(nameOf).join(", ")) }) : "",
+    others.length ? el("p", { text: describeOthers(others.map(nameOf).join(", ")) }) : "",
   );
 }

@@ -3,7 +3,7 @@
 import { card, labelled } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { language, languages, say, switchLanguage } from "../../lib/i18n.js";
+import { language, languages, switchLanguage, translate } from "../../lib/i18n.js";
 import { THEMES, theme, useTheme } from "../../lib/theme.js";
 import { busy } from "../../lib/ui.js";
 
@@ -20,12 +20,12 @@ export function lookCard() {
   };
   return card(
     "look",
-    say("account.look"),
+    translate("account.look"),
     el(
       "div",
       { class: "row" },
       labelled(
-        say("account.language"),
+        translate("account.language"),
         select(
           languages().map(([code, name]) => [code, name, code]),
           language(),
@@ -36,9 +36,9 @@ export function lookCard() {
         ),
       ),
       labelled(
-        say("account.theme"),
+        translate("account.theme"),
         select(
-          THEMES.map((each) => [each, say(`account.theme.${each}`)]),
+          THEMES.map((each) => [each, translate(`account.theme.${each}`)]),
           theme(),
           (chosen) => useTheme(chosen),
         ),

@@ -3,10 +3,10 @@
 // The browser subscribes to the address that the page came from, with the key of the cluster; the service worker (sw.js)
 // shows what comes. Logging out ends it.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, placeholder } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { apiLanguage, say } from "../../lib/i18n.js";
+import { apiLanguage, translate } from "../../lib/i18n.js";
 import { busy, toast } from "../../lib/ui.js";
 
 const PATH = "/api/v1/me/devices";
@@ -15,14 +15,19 @@ const PATH = "/api/v1/me/devices";
 export function pushCard() {
   const body = el("div", {}, placeholder(1));
   busy(null, () => load(body));
-  return card("push", say("push.title"), el("p", { class: "quiet", text: say("push.hint") }), body);
+  return card(
+    "push",
+    translate("push.title"),
+    el("p", { class: "quiet", text: translate("push.hint") }),
+    body,
+  );
 }
 
 async function load(body) {
-  const { public_key: key, items } = (await ask("GET", PATH)).body;
+  const { public_key: key, items } = (await apiRequest("GET", PATH)).body;
   const registration = await navigator.serviceWorker?.getRegistration();
   if (!key || !registration?.pushManager) {
-    clear(body).append(el("p", { text: say("push.none") }));
+    clear(body).append(el("p", { text: translate("push.none") }));
     return;
   }
   const now = await registration.pushManager.getSubscription();
@@ -30,11 +35,11 @@ async function load(body) {
   const turn = async () => {
     if (device) {
       await now.unsubscribe();
-      await ask("DELETE", `${PATH}/${encodeURIComponent(device.id)}`);
+      await apiRequest("DELETE", `${PATH}/${encodeURIComponent(device.id)}`);
     } else await subscribe(registration.pushManager, now, key);
     await load(body);
   };
-  const button = el("button", { type: "button", text: say(device ? "push.off" : "push.on") });
+  const button = el("button", { type: "button", text: translate(device ? "push.off" : "push.on") });
   button.addEventListener("click", () => busy(button, turn));
   clear(body).append(button);
 }
@@ -45,9 +50,9 @@ async function subscribe(manager, before, key) {
   try {
     made = await manager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
   } catch {
-    toast(say("push.refused"), { kind: "bad" }); // by the browser, or whoever uses it
+    toast(translate("push.refused"), { kind: "bad" }); // by the browser, or whoever uses it
     return;
   }
   const { endpoint, keys } = made.toJSON();
-  await ask("POST", PATH, { body: { endpoint, ...keys, language: apiLanguage() } });
+  await apiRequest("POST", PATH, { body: { endpoint, ...keys, language: apiLanguage() } });
 }

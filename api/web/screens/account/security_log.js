@@ -1,10 +1,10 @@
 // One's own security log, and the list that administrators see too.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { knows, say } from "../../lib/i18n.js";
+import { knows, translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { localMoment } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
@@ -19,11 +19,12 @@ export const originText = (each) => [each.device, each.address, each.provider].f
 
 function title(record) {
   const { what, actor, subject } = record;
-  if (knows(`security.what.${what}`)) return say(`security.what.${what}`);
+  if (knows(`security.what.${what}`)) return translate(`security.what.${what}`);
   const who =
-    both(record.actor_display_name, record.actor_login) || (actor ? say("security.somebody") : "Deskraft");
+    both(record.actor_display_name, record.actor_login) ||
+    (actor ? translate("security.somebody") : "Deskraft");
   return knows(`admin.did.${what}`)
-    ? say(`admin.did.${what}`, {
+    ? translate(`admin.did.${what}`, {
         who,
         subject: both(record.subject_display_name, record.subject_login) || subject,
       })
@@ -51,17 +52,17 @@ export function recordList(path, filters, beside) {
   const draw = async (cursor = "") => {
     const query = new URLSearchParams(Object.entries({ ...filters, cursor }).filter(([, value]) => value));
     try {
-      const { body } = await ask("GET", `${path}?${query}`);
+      const { body } = await apiRequest("GET", `${path}?${query}`);
       rows.append(...body.items.map((each) => row(each, beside)));
       const more = el("button", {
         type: "button",
-        text: say("admin.more"),
+        text: translate("admin.more"),
         on: { click: () => busy(more, () => draw(body.next)) },
       });
       foot.replaceChildren(
         body.next
           ? more
-          : el("p", { class: "quiet", text: say("security.end", { days: body.retention_days }) }),
+          : el("p", { class: "quiet", text: translate("security.end", { days: body.retention_days }) }),
       );
     } catch (problem) {
       foot.replaceChildren(trouble(problem, () => draw(cursor)));
@@ -74,11 +75,11 @@ export function recordList(path, filters, beside) {
 
 function notMe(each) {
   if (each.actor !== user()?.id || each.what === "not-me") return null;
-  const text = say("security.notMe");
+  const text = translate("security.notMe");
   const report = async () => {
-    if (!(await confirmDialog(say("security.notMeSure"), { danger: true, confirm: text }))) return;
-    await ask("POST", `${PATH}/${each.number}/not-me`, { body: {} });
-    toast(say("security.reported"));
+    if (!(await confirmDialog(translate("security.notMeSure"), { danger: true, confirm: text }))) return;
+    await apiRequest("POST", `${PATH}/${each.number}/not-me`, { body: {} });
+    toast(translate("security.reported"));
     location.hash = "#/account";
   };
   const button = el("button", {
@@ -92,7 +93,7 @@ function notMe(each) {
 
 function show(container) {
   container.append(
-    el("header", { class: "view-head" }, el("h1", { text: say("admin.security") })),
+    el("header", { class: "view-head" }, el("h1", { text: translate("admin.security") })),
     recordList(PATH, {}, notMe),
   );
 }

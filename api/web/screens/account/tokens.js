@@ -1,10 +1,10 @@
 // Access tokens, by which one's programs act for one: a list, and a dialog that makes one and shows it once.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
@@ -23,7 +23,7 @@ const ADMIN_SCOPES = [
   "admin:backup",
 ];
 
-const scopeName = (scope) => say(`tokens.scope.${scope.replace(":", "-")}`);
+const scopeName = (scope) => translate(`tokens.scope.${scope.replace(":", "-")}`);
 
 /** The card, which fills itself. */
 export function tokensCard() {
@@ -31,14 +31,14 @@ export function tokensCard() {
   const owner = { path: PATH, role: user().role, changed: () => load(body, owner) };
   const make = el("button", {
     type: "button",
-    text: say("tokens.new"),
+    text: translate("tokens.new"),
     on: { click: () => busy(make, () => createToken(owner)) },
   });
   owner.changed();
   return card(
     "tokens",
-    say("tokens.title"),
-    el("p", { class: "quiet", text: say("tokens.hint") }),
+    translate("tokens.title"),
+    el("p", { class: "quiet", text: translate("tokens.hint") }),
     body,
     el("div", { class: "acts" }, make),
   );
@@ -46,7 +46,7 @@ export function tokensCard() {
 
 async function load(body, owner) {
   try {
-    const { items } = (await ask("GET", PATH)).body;
+    const { items } = (await apiRequest("GET", PATH)).body;
     clear(body).append(tokenList(items, owner));
   } catch (problem) {
     clear(body).append(trouble(problem, owner.changed));
@@ -67,19 +67,21 @@ function row(each, owner) {
   const revoke = el("button", {
     type: "button",
     class: "danger",
-    "aria-label": `${say("tokens.revoke")}: ${each.name}`,
-    text: say("tokens.revoke"),
+    "aria-label": `${translate("tokens.revoke")}: ${each.name}`,
+    text: translate("tokens.revoke"),
     on: {
       click: () =>
         busy(revoke, async () => {
-          const text = say("tokens.revokeSure", { name: each.name });
-          if (!(await confirmDialog(text, { danger: true, confirm: say("tokens.revoke") }))) return;
-          await ask("DELETE", `${owner.path}/${encodeURIComponent(each.id)}`);
+          const text = translate("tokens.revokeSure", { name: each.name });
+          if (!(await confirmDialog(text, { danger: true, confirm: translate("tokens.revoke") }))) return;
+          await apiRequest("DELETE", `${owner.path}/${encodeURIComponent(each.id)}`);
           await owner.changed();
         }),
     },
   });
-  const used = each.used_at ? say("tokens.used", { when: dayName(each.used_at) }) : say("tokens.unused");
+  const used = each.used_at
+    ? translate("tokens.used", { when: dayName(each.used_at) })
+    : translate("tokens.unused");
   return el(
     "li",
     { class: "item", data: { token: each.id } },
@@ -90,7 +92,7 @@ function row(each, owner) {
       el("span", { text: [each.scopes.map(scopeName).join(", "), ...where].join(" · ") }),
       el("span", {
         class: "quiet",
-        text: `${used} · ${say("tokens.until", { when: dayName(each.expires_at) })}`,
+        text: `${used} · ${translate("tokens.until", { when: dayName(each.expires_at) })}`,
       }),
     ),
     el("div", { class: "acts" }, revoke),
@@ -108,31 +110,31 @@ export async function createToken(owner) {
   const content = el(
     "div",
     { class: "stack" },
-    labelled(say("tokens.name"), name),
+    labelled(translate("tokens.name"), name),
     el(
       "fieldset",
       {},
-      el("legend", { text: say("tokens.scopes") }),
+      el("legend", { text: translate("tokens.scopes") }),
       ticks.map((each) => el("label", { class: "tick" }, each, el("span", { text: scopeName(each.value) }))),
     ),
     el(
       "fieldset",
       {},
-      el("legend", { text: say("tokens.spaces") }),
+      el("legend", { text: translate("tokens.spaces") }),
       places.map((each, at) => el("label", { class: "tick" }, each, el("span", { text: all[at].name }))),
     ),
-    labelled(say("tokens.days"), days),
+    labelled(translate("tokens.days"), days),
     notice,
   );
   const act = async () => {
     const scopes = ticks.filter((each) => each.checked).map((each) => each.value);
     if (!name.value.trim() || !scopes.length || !days.checkValidity()) {
-      notice.textContent = say("tokens.incomplete");
+      notice.textContent = translate("tokens.incomplete");
       return false;
     }
     const spaceIds = places.filter((each) => each.checked).map((each) => each.value);
     if (spaceIds.length && scopes.some((each) => !BY_SPACE.includes(each))) {
-      notice.textContent = say("tokens.unbounded");
+      notice.textContent = translate("tokens.unbounded");
       return false;
     }
     try {
@@ -142,7 +144,7 @@ export async function createToken(owner) {
         expires_in_days: Number(days.value),
         space_ids: spaceIds,
       };
-      showToken((await ask("POST", owner.path, { body: wish })).body);
+      showToken((await apiRequest("POST", owner.path, { body: wish })).body);
     } catch (problem) {
       notice.textContent = problemText(problem); // a toast would be behind the dialog
       return false;
@@ -151,10 +153,10 @@ export async function createToken(owner) {
     return true;
   };
   dialog({
-    title: say("tokens.new"),
+    title: translate("tokens.new"),
     guarded: true,
     content,
-    actions: [{ text: say("admin.dismiss") }, { text: say("tokens.create"), kind: "main", act }],
+    actions: [{ text: translate("admin.dismiss") }, { text: translate("tokens.create"), kind: "main", act }],
   });
 }
 
@@ -163,7 +165,7 @@ function showToken({ id, token }) {
     readonly: true,
     value: token,
     name: "token",
-    "aria-label": say("tokens.title"),
+    "aria-label": translate("tokens.title"),
     on: { focus: () => shown.select() },
   });
   const copy = async () => {
@@ -172,22 +174,22 @@ function showToken({ id, token }) {
       shown.focus();
       document.execCommand("copy");
     }
-    toast(say("tokens.copied"));
+    toast(translate("tokens.copied"));
     return false;
   };
   dialog({
-    title: say("tokens.made"),
+    title: translate("tokens.made"),
     sticky: true,
     content: el(
       "div",
       { class: "stack" },
-      el("p", { text: say("tokens.once") }),
+      el("p", { text: translate("tokens.once") }),
       shown,
       el("p", { class: "quiet", text: `OAuth client_id: ${id}` }),
     ),
     actions: [
-      { text: say("tokens.copy"), act: copy },
-      { text: say("ui.close"), kind: "main" },
+      { text: translate("tokens.copy"), act: copy },
+      { text: translate("ui.close"), kind: "main" },
     ],
   });
 }

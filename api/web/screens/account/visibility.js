@@ -1,9 +1,9 @@
 // Who sees where one sits, besides staff: nobody until one has chosen.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { busy, toast } from "../../lib/ui.js";
 
 const PATH = "/api/v1/me/visibility";
@@ -15,20 +15,20 @@ export function visibilityCard() {
   load(body);
   return card(
     "visibility",
-    say("visibility.title"),
-    el("p", { class: "quiet", text: say("visibility.hint") }),
+    translate("visibility.title"),
+    el("p", { class: "quiet", text: translate("visibility.hint") }),
     body,
   );
 }
 
 async function load(body) {
   try {
-    const { shown_to: chosen } = (await ask("GET", PATH)).body;
+    const { shown_to: chosen } = (await apiRequest("GET", PATH)).body;
     const select = el(
       "select",
       { name: "visibility" },
       CHOICES.map((each) =>
-        el("option", { value: each, text: say(`visibility.${each}`), selected: each === chosen }),
+        el("option", { value: each, text: translate(`visibility.${each}`), selected: each === chosen }),
       ),
     );
     // Every choice is sent, in order, and one that fails is taken back: the field never shows what is not stored.
@@ -36,13 +36,13 @@ async function load(body) {
     select.addEventListener("change", () => {
       const wanted = select.value;
       sending = sending.then(async () => {
-        if (await busy(select, () => ask("PUT", PATH, { body: { shown_to: wanted } }))) {
+        if (await busy(select, () => apiRequest("PUT", PATH, { body: { shown_to: wanted } }))) {
           stored = wanted;
-          toast(say("deputies.saved"));
+          toast(translate("deputies.saved"));
         } else if (select.value === wanted) select.value = stored;
       });
     });
-    clear(body).append(labelled(say("visibility.title"), select));
+    clear(body).append(labelled(translate("visibility.title"), select));
   } catch (problem) {
     clear(body).append(trouble(problem, () => load(body)));
   }

@@ -1,10 +1,10 @@
 // The audit: what administrators did, in sentences, with the record itself behind each.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { knows } from "../../lib/i18n.js";
 import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
-import { button, choice, field, frame, here, href, load, Mistake, t } from "./common.js";
+import { button, choice, field, frame, here, href, load, t, ValidationError } from "./common.js";
 import { nameKey } from "./seat_list.js";
 
 const ENOUGH = 20; // lines that a press on "more" shall bring, where a filter finds few on a page
@@ -37,7 +37,8 @@ function detailText({ what, detail }) {
 async function subjectNamed(text, all) {
   if (!text) return "";
   const isNamed = (name) => name && nameKey(name) === nameKey(text);
-  const people = (await ask("GET", `/api/v1/people?${new URLSearchParams({ search: text })}`)).body.items;
+  const people = (await apiRequest("GET", `/api/v1/people?${new URLSearchParams({ search: text })}`)).body
+    .items;
   const found = [
     ...all.filter((space) => isNamed(space.name) || space.id === text).map((space) => space.id),
     ...all.flatMap((space) =>
@@ -46,7 +47,7 @@ async function subjectNamed(text, all) {
     ...people.filter((each) => isNamed(each.login) || isNamed(each.display_name)).map((each) => each.id),
   ];
   if (found.length > 1 && !found.includes(text))
-    throw new Mistake(t("aboutSeveral", { ids: found.slice(0, 5).join(", ") }));
+    throw new ValidationError(t("aboutSeveral", { ids: found.slice(0, 5).join(", ") }));
   return found.length === 1 ? found[0] : text;
 }
 
@@ -107,7 +108,7 @@ export default {
           const query = new URLSearchParams(
             Object.entries({ subject: wanted, cursor: next }).filter(([, value]) => value),
           );
-          const answer = (await ask("GET", `/api/v1/admin/audit?${query}`)).body;
+          const answer = (await apiRequest("GET", `/api/v1/admin/audit?${query}`)).body;
           if (mine !== number) return;
           const items = answer.items.filter((each) => !group.value || GROUPS[group.value].test(each.what));
           rows.append(...items.map(line));
@@ -124,7 +125,7 @@ export default {
       number += 1;
       return draw();
     };
-    const ask_ = (event) => {
+    const submitFilter = (event) => {
       event.preventDefault();
       location.hash = href("audit", { subject: about.value.trim() || null, topic: group.value || null });
     };
@@ -132,7 +133,7 @@ export default {
     body.append(
       el(
         "form",
-        { class: "row admin-filters", on: { submit: ask_ } },
+        { class: "row admin-filters", on: { submit: submitFilter } },
         field(t("kind"), group),
         field(t("about"), about),
         el("button", { text: t("show") }),

@@ -9,7 +9,7 @@
 // somebody else has been faster, what they changed is told in words, and only then may one's own change
 // follow.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { nameOf } from "../../lib/session.js";
 import { fieldsOf } from "../../lib/spaces.js";
@@ -48,7 +48,7 @@ export async function save(held, wish, redraw) {
 }
 
 export async function readSpace(id) {
-  const { body, etag } = await ask("GET", `/api/v1/admin/spaces/${encodeURIComponent(id)}`);
+  const { body, etag } = await apiRequest("GET", `/api/v1/admin/spaces/${encodeURIComponent(id)}`);
   return { id, etag, ...body };
 }
 
@@ -59,7 +59,7 @@ export async function readSpace(id) {
  */
 export async function change(
   held,
-  { method = "PATCH", path = "", body: wish, title, says = "", look = false },
+  { method = "PATCH", path = "", body: wish, title, description = "", look = false },
 ) {
   const base = `/api/v1/admin/spaces/${encodeURIComponent(held.id)}${path}`;
   /** @type {any[]} */
@@ -68,14 +68,14 @@ export async function change(
     const body = typeof wish === "function" ? wish() : wish;
     try {
       if (look && !touched) {
-        const told = (await ask(method, `${base}?dry_run=true`, { body, etag: held.etag })).body;
-        touched = { count: told.affected, token: told.token, bookings: told.bookings };
+        const preview = (await apiRequest(method, `${base}?dry_run=true`, { body, etag: held.etag })).body;
+        touched = { count: preview.affected, token: preview.token, bookings: preview.bookings };
       }
       if (touched) {
-        consent = await consentTo({ title, says, touched, seen, reason: body.reason });
+        consent = await consentTo({ title, description, touched, seen, reason: body.reason });
         if (!consent) return null;
       }
-      const answer = await ask(method, base, { body: { ...body, ...consent }, etag: held.etag });
+      const answer = await apiRequest(method, base, { body: { ...body, ...consent }, etag: held.etag });
       held.etag = answer.etag || `"${answer.body.revision}"`;
       return answer.body;
     } catch (problem) {
@@ -83,7 +83,7 @@ export async function change(
         [seen, touched] = [touched, problem.body.affected];
       } else if (problem.code === "revision-changed") {
         const now = await readSpace(held.id);
-        const goOn = await tellDifferences(held, now, title);
+        const goOn = await showDifferences(held, now, title);
         Object.assign(held, now);
         if (!goOn) return null;
         [seen, touched] = [null, null];
@@ -98,7 +98,7 @@ export async function change(
  * Show what a change touches and ask what shall become of it. Resolves with the fields of consent, or
  * undefined.
  */
-async function consentTo({ title, says, touched, seen, reason = "" }) {
+async function consentTo({ title, description, touched, seen, reason = "" }) {
   const { count, bookings, token } = touched;
   const people = new Set(bookings.map((each) => each.user_id || each.id)).size;
   const known = seen && new Set(seen.bookings.map((each) => each.id));
@@ -124,7 +124,7 @@ async function consentTo({ title, says, touched, seen, reason = "" }) {
     danger: true,
     send: count ? t("saveTouched", { count }) : t("doIt"),
     content: [
-      says && el("p", { text: says }),
+      description && el("p", { text: description }),
       seen && el("p", { class: "warn", role: "status", text: t("listChanged") }),
       el("p", { class: "admin-touched", data: { count }, text: sentence }),
       count > 0 && el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, ...rows),
@@ -157,7 +157,10 @@ async function loginsOf(bookings) {
   await Promise.all(
     wanted.map(async (id) => {
       try {
-        logins.set(id, nameOf((await ask("GET", `/api/v1/admin/users/${encodeURIComponent(id)}`)).body));
+        logins.set(
+          id,
+          nameOf((await apiRequest("GET", `/api/v1/admin/users/${encodeURIComponent(id)}`)).body),
+        );
       } catch (problem) {
         if (problem.status !== 404) throw problem;
         logins.set(id, "—"); // an account that was erased
@@ -218,9 +221,9 @@ export function differences(before, after) {
     .map((key) => ({ key, was: was.get(key) ?? "—", is: is.get(key) ?? "—" }));
 }
 
-async function tellDifferences(before, now, title) {
+async function showDifferences(before, now, title) {
   const changed = differences(before, now);
-  const { items } = (await ask("GET", "/api/v1/admin/audit?limit=50")).body;
+  const { items } = (await apiRequest("GET", "/api/v1/admin/audit?limit=50")).body;
   const last = items.find((each) => each.subject === before.id || each.subject.startsWith(`${before.id}/`));
   const rows = changed.map(({ key, was, is }) =>
     el(

@@ -1,7 +1,7 @@
 // Dates with hours of their own: closures, short days, and open Sundays. Each change is looked at before it
 // is carried out.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { apiLanguage, locale } from "../../lib/i18n.js";
 import { dayName } from "../../lib/time.js";
@@ -15,9 +15,9 @@ import {
   form,
   hoursText,
   load,
-  Mistake,
   save,
   t,
+  ValidationError,
 } from "./common.js";
 import { TableFile } from "./table_file.js";
 
@@ -25,7 +25,7 @@ const HOLIDAYS = "/api/v1/admin/holidays";
 
 /** Ask whose holidays, and close the space on them. */
 async function closeOnHolidays(send) {
-  const { countries } = (await ask("GET", HOLIDAYS)).body;
+  const { countries } = (await apiRequest("GET", HOLIDAYS)).body;
   const names = new Intl.DisplayNames(locale(), { type: "region" });
   const sorted = countries
     .map((each) => [each.code, names.of(each.code)])
@@ -35,7 +35,7 @@ async function closeOnHolidays(send) {
   const regionField = field(t("region"), region);
   const show = async () => {
     const { value } = country;
-    const [{ regions }] = (await ask("GET", `${HOLIDAYS}?country=${value}`)).body.countries;
+    const [{ regions }] = (await apiRequest("GET", `${HOLIDAYS}?country=${value}`)).body.countries;
     if (value !== country.value) return; // another was chosen meanwhile
     fill(
       region,
@@ -67,7 +67,7 @@ async function closeOnHolidays(send) {
       return {
         wish,
         year: (
-          await ask(
+          await apiRequest(
             "GET",
             `${HOLIDAYS}?${new URLSearchParams(Object.entries(wish).map(([name, value]) => [name, String(value)]))}`,
           )
@@ -78,10 +78,10 @@ async function closeOnHolidays(send) {
   if (!found) return;
   const { days, working_days: worked, warning } = found.year;
   const listed = [...days, ...worked].sort((a, b) => a.date.localeCompare(b.date));
-  const says =
+  const description =
     (warning ? `${t("holidaysUnpublished")} ` : "") +
     listed.map((each) => `${dayName(each.date)}: ${each.name}`).join("; ");
-  await send(found.wish, says, "/closures");
+  await send(found.wish, description, "/closures");
 }
 
 /** Ask for a file of dates. It is previewed at once, and the form stays open while a line is wrong. */
@@ -94,7 +94,7 @@ async function closeByFile(space, send) {
       checked = null;
       const body = await file.body();
       try {
-        fill(shown, file.report((await ask("POST", path, { body, slow: true })).body.table));
+        fill(shown, file.report((await apiRequest("POST", path, { body, slow: true })).body.table));
         checked = body;
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
@@ -161,17 +161,17 @@ function addDays(send) {
         reason: given.reason,
         ...(given.kind === "hours" ? { opens: given.opens, closes: until } : {}),
       };
-      if (wish.last < wish.first) throw new Mistake(t("datesReversed"));
+      if (wish.last < wish.first) throw new ValidationError(t("datesReversed"));
       if (given.kind === "hours" && until <= given.opens)
-        throw new Mistake(t("endsTooEarly", { name: datesText(wish) }));
+        throw new ValidationError(t("endsTooEarly", { name: datesText(wish) }));
       return send(wish, `${datesText(wish)}: ${hoursText(wish)}`);
     },
   });
 }
 
 export default function days(body, held, redraw) {
-  const send = (wish, says, path = "/days") =>
-    save(held, { method: "POST", path, body: wish, title: t("tab.days"), says, look: true }, redraw);
+  const send = (wish, description, path = "/days") =>
+    save(held, { method: "POST", path, body: wish, title: t("tab.days"), description, look: true }, redraw);
   const known = held.space.special_days.map((each) => {
     const usual = () =>
       send({ first: each.first, last: each.last, usual: true }, t("usualHint", { dates: datesText(each) }));

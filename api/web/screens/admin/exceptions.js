@@ -2,7 +2,7 @@
 
 import { el } from "../../lib/dom.js";
 import { button, check, fill, folded, form, href, sent, t, whoseText } from "./common.js";
-import { askForPolicy, limitsText } from "./limits.js";
+import { limitsText, promptForPolicy } from "./limits.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
 
 /**
@@ -38,7 +38,7 @@ function draftList({ kind, rows, stored, describe, edit }) {
 }
 
 /** Ask which groups a zone is for, and whether staff approves bookings there. */
-async function askForZone(zone, known, groups) {
+async function promptForZone(zone, known, groups) {
   const ticks = groups.map(({ id }) =>
     el("input", { type: "checkbox", checked: known?.groups.some((group) => group.id === id) }),
   );
@@ -88,7 +88,7 @@ export function zoneRules(held, groups) {
     rows: names.map((name) => ({ key: name, name })),
     stored,
     describe: whoseText,
-    edit: ({ name }, known) => askForZone(name, known, groups),
+    edit: ({ name }, known) => promptForZone(name, known, groups),
   });
   const hint = el("p", { class: "note", text: t(names.length ? "zonesHint" : "noZones") });
   return {
@@ -106,7 +106,7 @@ export function groupLimits(held, groups, general) {
     rows: groups.map(({ id, name }) => ({ key: id, name })),
     stored,
     describe: limitsText,
-    edit: ({ name }, known) => askForPolicy(name, known ?? general(), t("done")),
+    edit: ({ name }, known) => promptForPolicy(name, known ?? general(), t("done")),
   });
   const hint = el("p", { class: "note", text: t(groups.length ? "groupLimitsHint" : "noGroups") });
   return {

@@ -1,6 +1,6 @@
 // Who has to have a second factor.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { toast } from "../../lib/ui.js";
 import { choice, field, fill, frame, load, settings, t } from "./common.js";
 
@@ -12,13 +12,13 @@ function show(container) {
   load(body, async () => {
     const who = choice(
       WHO.map((each) => [each, t(`requiredOf.${each}`)]),
-      (await ask("GET", PATH)).body.required_of,
+      (await apiRequest("GET", PATH)).body.required_of,
       { name: "required_of" },
     );
     fill(
       body,
       settings([field(t("requiredOf"), who, t("requiredOfHint"))], async () => {
-        await ask("PUT", PATH, { body: { required_of: who.value } });
+        await apiRequest("PUT", PATH, { body: { required_of: who.value } });
         toast(t("saved"));
       }),
     );

@@ -3,18 +3,18 @@
 import { Problem } from "../../lib/api.js";
 import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { Dismissed } from "../../lib/session.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
 
-export const t = (key, values) => say(`admin.${key}`, values);
+export const t = (key, values) => translate(`admin.${key}`, values);
 
 /** A mistake in what was typed, told in its own words. */
-export class Mistake extends Error {}
+export class ValidationError extends Error {}
 
-export function told(error) {
-  if (error instanceof Mistake) return error.message;
+export function errorMessage(error) {
+  if (error instanceof ValidationError) return error.message;
   if (!(error instanceof Problem)) console.error(error);
   const places = (error.body?.errors || []).map(({ pointer, detail }) => `${pointer.slice(1)}: ${detail}`);
   return places.length ? places.join("; ") : problemText(error);
@@ -46,7 +46,7 @@ export async function load(body, work) {
       text: t("again"),
       on: { click: () => load(body, work) },
     });
-    fill(body, el("p", { class: "bad", role: "alert", text: told(problem) }), again);
+    fill(body, el("p", { class: "bad", role: "alert", text: errorMessage(problem) }), again);
   } finally {
     body.removeAttribute("aria-busy");
     if (focused && !focused.isConnected)
@@ -165,7 +165,7 @@ export function form({ title, content, send, danger = false, leave = true, work 
           box.close();
         } catch (problem) {
           if (problem instanceof Dismissed) return;
-          bad.textContent = told(problem);
+          bad.textContent = errorMessage(problem);
           bad.hidden = false;
         }
       });
@@ -190,7 +190,7 @@ export function settings(content, work, more = [], label = "") {
   );
   const fields = label ? null : guardFields(shape);
   const mark = () => {
-    const text = fields?.isChanged() ? say("ui.unsaved") : "";
+    const text = fields?.isChanged() ? translate("ui.unsaved") : "";
     if (state.textContent !== text) state.textContent = text;
   };
   for (const type of ["input", "change", "click"]) shape.addEventListener(type, mark);
@@ -204,7 +204,7 @@ export function settings(content, work, more = [], label = "") {
         if ((await work(shape)) !== null) fields?.saved();
       } catch (problem) {
         if (problem instanceof Dismissed) return;
-        bad.textContent = told(problem);
+        bad.textContent = errorMessage(problem);
         bad.hidden = false;
       }
       mark();

@@ -1,6 +1,6 @@
 // Groups of people: what they are called, and who is in them. Whose a zone is stands with the rules of its space.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { nameOf } from "../../lib/session.js";
 import { button, field, fill, folded, form, frame, href, load, t } from "./common.js";
@@ -31,7 +31,7 @@ async function create() {
     pattern: "[a-z][a-z0-9_\\-]*",
     autocapitalize: "none",
   });
-  const taken = (await ask("GET", ALL)).body.items.map((each) => each.id);
+  const taken = (await apiRequest("GET", ALL)).body.items.map((each) => each.id);
   const made = await form({
     title: t("newGroup"),
     send: t("create"),
@@ -39,7 +39,7 @@ async function create() {
     work: async (shape) => {
       const name = String(new FormData(shape).get("name"));
       const id = given.value || freeId(name, taken);
-      await ask("POST", ALL, { body: { id, name } });
+      await apiRequest("POST", ALL, { body: { id, name } });
       return id;
     },
   });
@@ -49,7 +49,7 @@ async function create() {
 function list(container) {
   const body = frame(container, "groups", t("groups"), button(t("newGroup"), create, "main"));
   load(body, async () => {
-    const { items } = (await ask("GET", ALL)).body;
+    const { items } = (await apiRequest("GET", ALL)).body;
     const rows = items.map((each) =>
       el(
         "li",
@@ -70,10 +70,10 @@ function group(container, id) {
   const body = frame(container, "groups", id);
   const draw = () =>
     load(body, async () => {
-      const { name, members } = (await ask("GET", pathOf(id))).body;
+      const { name, members } = (await apiRequest("GET", pathOf(id))).body;
       fill(container.querySelector("h1"), name);
       const change = async (wish) => {
-        await ask("POST", pathOf(id, "/members"), { body: wish });
+        await apiRequest("POST", pathOf(id, "/members"), { body: wish });
         return true;
       };
       const act = (title, parts) =>
@@ -119,14 +119,14 @@ function group(container, id) {
             ),
             work: async (shape) => {
               const login = String(new FormData(shape).get("login")).trim();
-              const who = (await ask("GET", `/api/v1/people/${encodeURIComponent(login)}`)).body;
+              const who = (await apiRequest("GET", `/api/v1/people/${encodeURIComponent(login)}`)).body;
               return change({ add: [who.id] });
             },
           }),
           act(t("rename"), {
             content: nameField(name),
             work: async (shape) => {
-              await ask("PATCH", pathOf(id), { body: { name: new FormData(shape).get("name") } });
+              await apiRequest("PATCH", pathOf(id), { body: { name: new FormData(shape).get("name") } });
               return true;
             },
           }),
@@ -139,7 +139,7 @@ function group(container, id) {
                 danger: true,
                 content: el("p", { text: t("removeGroupHint", { name }) }),
                 work: async () => {
-                  await ask("DELETE", pathOf(id));
+                  await apiRequest("DELETE", pathOf(id));
                   return true;
                 },
               });

@@ -8,10 +8,10 @@ import {
   clockInput,
   DAYS,
   fill,
-  Mistake,
   save,
   settings,
   t,
+  ValidationError,
   weekday,
 } from "./common.js";
 
@@ -65,7 +65,7 @@ export default function hours(body, held, redraw) {
     const changed = changedOf(shown, wish());
     for (const [number, name] of DAYS.entries())
       if (changed[name] && changed[name].closes <= changed[name].opens)
-        throw new Mistake(t("endsTooEarly", { name: weekday(number) }));
+        throw new ValidationError(t("endsTooEarly", { name: weekday(number) }));
     return save(
       held,
       { body: Object.keys(changed).length ? { hours: changed } : {}, title: t("tab.hours") },

@@ -1,14 +1,14 @@
 // A file that is too large for one request: sent in pieces to one node, which checks and imports it as a job.
 // If that node is lost, the file goes to another; rows that are stored already count as unchanged.
 
-import { ask, origins } from "../../lib/api.js";
+import { apiRequest, origins } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { knows, say } from "../../lib/i18n.js";
-import { button, Mistake, t } from "./forms.js";
+import { knows, translate } from "../../lib/i18n.js";
+import { button, t, ValidationError } from "./forms.js";
 import { base64Of } from "./table_file.js";
 
 const JOBS = "/api/v1/admin/import-jobs";
-const PIECE_BYTES = 128 * 1024; // arrives within a request's time at 1 Mbit/s
+const CHUNK_BYTES = 128 * 1024; // arrives within a request's time at 1 Mbit/s
 const LARGE_BYTES = 1024 * 1024;
 const LARGE_WORKBOOK_BYTES = 256 * 1024; // far more than 1,000 rows take
 const POLL_MS = 400;
@@ -54,7 +54,7 @@ export class ImportJob {
     );
   }
 
-  /** The report of a dry run or of the import. Throws Problem, Mistake, or AbortError after `stop`. */
+  /** The report of a dry run or of the import. Throws Problem, ValidationError, or AbortError after `stop`. */
   async run(dryRun) {
     this.dryRun = dryRun;
     this.note.textContent = t(dryRun ? "job.checkHint" : "job.importHint");
@@ -68,7 +68,7 @@ export class ImportJob {
       this.path = "";
       if (job && (last || !LOST.includes(job.error_code))) {
         const known = `problem.${job.error_code}`;
-        throw new Mistake(t("job.failed", { reason: knows(known) ? say(known) : job.error }));
+        throw new ValidationError(t("job.failed", { reason: knows(known) ? translate(known) : job.error }));
       }
       this.note.textContent = t("job.resuming");
     }
@@ -78,17 +78,17 @@ export class ImportJob {
   stop() {
     this.stopping.abort();
     // If it cannot be reached, the node forgets the job by itself.
-    if (this.path) this.askItsNode("DELETE", this.path).catch(() => {});
+    if (this.path) this.requestFromItsNode("DELETE", this.path).catch(() => {});
     this.path = "";
   }
 
   async follow() {
     const { signal } = this.stopping;
     let job;
-    if (this.path) job = await this.askItsNode("POST", `${this.path}/start`, { signal });
+    if (this.path) job = await this.requestFromItsNode("POST", `${this.path}/start`, { signal });
     else {
       const body = { ...this.terms, size: this.file.size, dry_run: this.dryRun };
-      job = await this.askItsNode("POST", JOBS, { body, signal });
+      job = await this.requestFromItsNode("POST", JOBS, { body, signal });
       this.path = `${JOBS}/${job.id}`;
     }
     while (STEPS.includes(job.status)) {
@@ -96,24 +96,24 @@ export class ImportJob {
       if (job.status === "receiving") {
         const body = {
           offset: job.done,
-          data: await base64Of(this.file.slice(job.done, job.done + PIECE_BYTES)),
+          data: await base64Of(this.file.slice(job.done, job.done + CHUNK_BYTES)),
         };
-        job = await this.askItsNode("PUT", `${this.path}/file`, { body, signal, slow: true });
+        job = await this.requestFromItsNode("PUT", `${this.path}/file`, { body, signal, slow: true });
       } else {
         await pause(POLL_MS);
-        job = await this.askItsNode("GET", this.path, { signal });
+        job = await this.requestFromItsNode("GET", this.path, { signal });
       }
     }
     return job;
   }
 
   /** After "job-not-here" the next request goes to another node, by our choice or a load balancer's. */
-  async askItsNode(method, path, options = {}) {
+  async requestFromItsNode(method, path, options = {}) {
     const giveUpAt = performance.now() + SEARCH_MS;
     for (;;) {
       options.signal?.throwIfAborted();
       try {
-        return (await ask(method, path, { ...options, members: () => this.members })).body;
+        return (await apiRequest(method, path, { ...options, members: () => this.members })).body;
       } catch (problem) {
         if (problem.code !== "job-not-here" || performance.now() > giveUpAt) throw problem;
       }

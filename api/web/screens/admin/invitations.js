@@ -1,18 +1,30 @@
 // Invitations: the dialog that makes one, and the list of those that are open.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { apiLanguage } from "../../lib/i18n.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
-import { button, check, choice, field, fill, folded, form, load, Mistake, showOnce, t } from "./forms.js";
+import {
+  button,
+  check,
+  choice,
+  field,
+  fill,
+  folded,
+  form,
+  load,
+  showOnce,
+  t,
+  ValidationError,
+} from "./forms.js";
 import { here } from "./texts.js";
 
 const ALL = "/api/v1/admin/invitations";
 const ROLES = ["member", "staff", "admin"];
 const TEAM_SIZE = 50; // offered for a shared link
 
-const read = async (path) => (await ask("GET", path)).body;
+const read = async (path) => (await apiRequest("GET", path)).body;
 const input = (name, more) => el("input", { name, autocomplete: "off", ...more });
 const tick = (name, value, text, checked = false) =>
   check(text, input(name, { type: "checkbox", value, checked }));
@@ -75,7 +87,7 @@ export async function invite() {
         ...groups.items.map((each) => tick("groups", each.id, t("invite.group", { name: each.name }))),
       ]),
     ],
-    work: async (shape) => (await ask("POST", ALL, { body: bodyOf(new FormData(shape)) })).body,
+    work: async (shape) => (await apiRequest("POST", ALL, { body: bodyOf(new FormData(shape)) })).body,
   });
   if (made?.url) await showLink(made);
   else if (made) toast(t("invitedByMail", { address: made.address }));
@@ -84,7 +96,7 @@ export async function invite() {
 
 function bodyOf(given) {
   const isStaff = given.get("role") === "staff";
-  if (isStaff && !given.has("staff_of")) throw new Mistake(t("invite.noDesk"));
+  if (isStaff && !given.has("staff_of")) throw new ValidationError(t("invite.noDesk"));
   return {
     role: given.get("role") === "admin" ? "admin" : "user",
     staff_of: isStaff ? given.getAll("staff_of") : undefined,
@@ -112,7 +124,7 @@ function row(each, redraw) {
     t("invitedUntil", { until: here(each.expires_at), by: each.by }),
   ];
   const withdraw = async () => {
-    await ask("DELETE", `${ALL}/${encodeURIComponent(each.id)}`);
+    await apiRequest("DELETE", `${ALL}/${encodeURIComponent(each.id)}`);
     toast(t("invite.withdrawn", { whom }));
     await redraw();
   };

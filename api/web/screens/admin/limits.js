@@ -65,7 +65,7 @@ export function limitFields(policy, { ofSpace = false, without = /** @type {stri
  * Ask for a policy that counts instead of another, starting from `policy`. Resolves with it, with null for none,
  * or undefined when dismissed.
  */
-export async function askForPolicy(title, policy, send = t("save")) {
+export async function promptForPolicy(title, policy, send = t("save")) {
   const own = el("input", { type: "checkbox", checked: true });
   const { common, rare, read } = limitFields(policy);
   const limits = el("fieldset", { "aria-label": t("ownLimits") }, common, rare);

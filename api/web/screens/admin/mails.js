@@ -1,8 +1,8 @@
 // What the mails about bookings say, in an administrator's own words: for all spaces or one, in each language.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { apiLanguage, knows, say } from "../../lib/i18n.js";
+import { apiLanguage, knows, translate } from "../../lib/i18n.js";
 import { toast } from "../../lib/ui.js";
 import { button, choice, field, fill, form, frame, load, settings, spaceChoices, t } from "./common.js";
 
@@ -13,7 +13,8 @@ const BRACES = Object.fromEntries(
   ["seat", "space", "when", "reason", "usual"].map((each) => [each, `{${each}}`]),
 );
 
-const nameOf = (kind) => (knows(`admin.mail.${kind}`) ? t(`mail.${kind}`) : say(`messages.kind.${kind}`));
+const nameOf = (kind) =>
+  knows(`admin.mail.${kind}`) ? t(`mail.${kind}`) : translate(`messages.kind.${kind}`);
 
 const SMTP_EXAMPLE = `smtp:
   host: mail.example.org
@@ -42,7 +43,8 @@ function testCard(ownAddress) {
     fill(result, el("p", { class: "note", text: t("testMail.sending") }));
     try {
       const body = { address: address.value, language: apiLanguage() };
-      const { accepted, answer } = (await ask("POST", "/api/v1/admin/test-mail", { body, slow: true })).body;
+      const { accepted, answer } = (await apiRequest("POST", "/api/v1/admin/test-mail", { body, slow: true }))
+        .body;
       const text = t(accepted ? "testMail.accepted" : "testMail.failed");
       fill(
         result,
@@ -83,11 +85,11 @@ async function edit(text, spaceId, redraw) {
   const written = () => ({ subject: subject.value, opening: opening.value.split(/\s+/).join(" ") });
   const look = () =>
     load(shown, async () => {
-      const seen = (await ask("POST", `${PATH}/preview`, { body: body(written()) })).body;
+      const seen = (await apiRequest("POST", `${PATH}/preview`, { body: body(written()) })).body;
       fill(shown, el("b", { text: seen.subject }), el("pre", { tabindex: 0, text: seen.text }));
     });
   const put = async (words) => {
-    await ask("PUT", PATH, { body: body(words) });
+    await apiRequest("PUT", PATH, { body: body(words) });
     return true;
   };
   const done = await form({
@@ -124,7 +126,9 @@ export default {
     const body = frame(container, "mails", t("mails"));
     load(body, async () => {
       const [{ items }, { available, address }] = await Promise.all(
-        ["admin/spaces", "me/notifications"].map(async (path) => (await ask("GET", `/api/v1/${path}`)).body),
+        ["admin/spaces", "me/notifications"].map(
+          async (path) => (await apiRequest("GET", `/api/v1/${path}`)).body,
+        ),
       );
       const space = choice([["", t("allSpaces")], ...spaceChoices(items)], "");
       const tongue = choice(
@@ -139,7 +143,7 @@ export default {
         load(rows, async () => {
           const spaceId = space.value;
           const query = spaceId && `?space_id=${encodeURIComponent(spaceId)}`;
-          const texts = (await ask("GET", `${PATH}${query}`)).body.items;
+          const texts = (await apiRequest("GET", `${PATH}${query}`)).body.items;
           if (spaceId !== space.value) return; // another was chosen meanwhile
           fill(
             rows,
@@ -168,7 +172,7 @@ export default {
           "div",
           { class: "row admin-filters" },
           field(t("space"), space),
-          field(say("messages.language"), tongue),
+          field(translate("messages.language"), tongue),
         ),
         rows,
       );

@@ -1,6 +1,6 @@
 // The list of people, with their invitations.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { nameOf } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
@@ -19,7 +19,7 @@ async function logEverybodyOut() {
     content: [el("p", { text: t("endAllHint") }), check(t("endAllTokens"), tokens)],
     send: t("endAll"),
     danger: true,
-    work: () => ask("POST", "/api/v1/admin/end-sessions", { body: { tokens: tokens.checked } }),
+    work: () => apiRequest("POST", "/api/v1/admin/end-sessions", { body: { tokens: tokens.checked } }),
   });
   if (done) toast(t("saved"));
 }
@@ -64,7 +64,7 @@ function list(container) {
       };
       const query = new URLSearchParams(Object.entries(given).filter(([, value]) => value));
       const [{ body: page }] = await Promise.all([
-        ask("GET", `/api/v1/admin/users?${query}`, { signal: asked.signal }),
+        apiRequest("GET", `/api/v1/admin/users?${query}`, { signal: asked.signal }),
         spaces(),
       ]);
       if (!cursor) fill(rows);

@@ -1,8 +1,8 @@
 // One person: name, role, access, limits and bookings.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
@@ -22,7 +22,7 @@ import {
   span,
   t,
 } from "./common.js";
-import { askForPolicy } from "./limits.js";
+import { promptForPolicy } from "./limits.js";
 
 const pathOf = (id, act = "") => `/api/v1/admin/users/${encodeURIComponent(id)}${act && `/${act}`}`;
 
@@ -41,11 +41,11 @@ export const chips = (who) => [
 
 async function erase({ id, login }) {
   const done = await form({
-    title: say("account.eraseTitle"),
+    title: translate("account.eraseTitle"),
     content: [el("p", { text: t("eraseHint", { login }) })],
-    send: say("account.eraseDo"),
+    send: translate("account.eraseDo"),
     danger: true,
-    work: () => ask("DELETE", pathOf(id)),
+    work: () => apiRequest("DELETE", pathOf(id)),
   });
   if (done) location.hash = href("people");
 }
@@ -61,8 +61,8 @@ export async function person(container, id) {
   const draw = () =>
     load(body, async () => {
       const [{ body: who }, { body: page }] = await Promise.all([
-        ask("GET", pathOf(id)),
-        ask("GET", `${pathOf(id, "bookings")}?when=upcoming&status=confirmed&limit=200`),
+        apiRequest("GET", pathOf(id)),
+        apiRequest("GET", `${pathOf(id, "bookings")}?when=upcoming&status=confirmed&limit=200`),
         spaces(),
       ]);
       fill(container.querySelector("h1"), nameOf(who), chips(who));
@@ -92,7 +92,7 @@ export async function person(container, id) {
           danger ? "danger" : "",
         );
       const own = who.role === "admin" ? null : await limits(who, draw);
-      const post = (name) => async () => (await ask("POST", pathOf(id, name))).body || true;
+      const post = (name) => async () => (await apiRequest("POST", pathOf(id, name))).body || true;
       const cancels = el("input", { type: "checkbox" });
       const block = async () => {
         await post("block")();
@@ -104,7 +104,7 @@ export async function person(container, id) {
         el(
           "section",
           { class: "card" },
-          el("p", { text: `${say("app.login")}: ${who.login}` }),
+          el("p", { text: `${translate("app.login")}: ${who.login}` }),
           el("p", { text: t("since", { when: here(who.created_at), ...values }) }),
           el(
             "div",
@@ -119,7 +119,7 @@ export async function person(container, id) {
             who.blocked_at
               ? act("unblock", post("unblock"))
               : act("block", block, true, [check(t("blockCancels"), cancels)]),
-            user()?.id !== id && button(say("account.eraseTitle"), () => erase(who), "danger"),
+            user()?.id !== id && button(translate("account.eraseTitle"), () => erase(who), "danger"),
           ),
           user()?.id === id && el("p", { class: "warn", text: t("yourself") }),
         ),
@@ -143,11 +143,11 @@ async function cancelUpcoming(id) {
   let cursor = "";
   do {
     const after = cursor ? `&cursor=${encodeURIComponent(cursor)}` : "";
-    const { body } = await ask("GET", `${pathOf(id, "bookings")}?when=upcoming&limit=200${after}`);
+    const { body } = await apiRequest("GET", `${pathOf(id, "bookings")}?when=upcoming&limit=200${after}`);
     live.push(...body.items.filter((each) => ["confirmed", "requested"].includes(each.status)));
     cursor = body.next;
   } while (cursor);
-  for (const each of live) await ask("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`);
+  for (const each of live) await apiRequest("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`);
 }
 
 /** What somebody may take of each space instead of what others may, and when they cannot have a seat. */
@@ -156,13 +156,13 @@ async function limits(who, draw) {
   const set = async (wish) => {
     const { policies, barred } = { ...who.limits, ...wish };
     const body = { policies: policies.map((each) => ({ ...each, policy: sent(each.policy) })), barred };
-    await ask("POST", pathOf(who.id, "limits"), { body });
+    await apiRequest("POST", pathOf(who.id, "limits"), { body });
     return true;
   };
   const edit = async (space) => {
     const others = who.limits.policies.filter((each) => each.space_id !== space.id);
     const known = who.limits.policies.find((each) => each.space_id === space.id);
-    const policy = await askForPolicy(`${nameOf(who)} · ${space.name}`, known?.policy ?? space.policy);
+    const policy = await promptForPolicy(`${nameOf(who)} · ${space.name}`, known?.policy ?? space.policy);
     if (policy === undefined) return;
     await set({ policies: policy ? [...others, { space_id: space.id, policy }] : others });
     await draw();
@@ -236,7 +236,7 @@ async function rename(who, draw) {
     title: t("renamePerson"),
     content: [field(t("displayName"), name)],
     send: t("save"),
-    work: () => ask("PUT", pathOf(who.id, "display-name"), { body: { display_name: name.value } }),
+    work: () => apiRequest("PUT", pathOf(who.id, "display-name"), { body: { display_name: name.value } }),
   });
   if (done) await draw();
 }
@@ -253,7 +253,7 @@ async function desks(who, draw) {
     content: [el("p", { text: t("staffHint") }), ...all.map((each, at) => check(each.name, ticks[at]))],
     send: t("save"),
     work: async () => {
-      await ask("POST", pathOf(who.id, "staff"), { body: { staff_of: chosen() } });
+      await apiRequest("POST", pathOf(who.id, "staff"), { body: { staff_of: chosen() } });
       return true;
     },
   });
@@ -271,7 +271,7 @@ function booking(each, who, draw) {
       content: [el("p", { text: t("cancelHint", values) }), field(t("reason"), why, t("reasonHint"))],
       work: async () =>
         (
-          await ask("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`, {
+          await apiRequest("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`, {
             body: { reason: why.value },
           })
         ).body,

@@ -3,8 +3,8 @@
 // It is drawn anew before it is sent, so an SVG becomes pixels that can run nothing, and a photograph's metadata
 // stays behind. The cluster checks it once more.
 
-import { ask } from "../../lib/api.js";
-import { Mistake, t } from "./common.js";
+import { apiRequest } from "../../lib/api.js";
+import { t, ValidationError } from "./common.js";
 
 export const PICTURE_TYPES = "image/png,image/jpeg,image/webp,image/svg+xml";
 // As the cluster takes them.
@@ -24,7 +24,7 @@ async function decoded(file) {
     await image.decode();
     return image;
   } catch {
-    throw new Mistake(t(file.type === "application/pdf" ? "plan.isPdf" : "plan.notAnImage"));
+    throw new ValidationError(t(file.type === "application/pdf" ? "plan.isPdf" : "plan.notAnImage"));
   } finally {
     URL.revokeObjectURL(image.src);
   }
@@ -41,7 +41,7 @@ async function encoded(canvas, quality, isPhoto) {
   return blob?.type === "image/png" && blob.size > MAX_BYTES ? as("image/jpeg") : blob;
 }
 
-/** A file as `{blob, width, height}`, with as many of its pixels as the limits allow. Throws `Mistake`. */
+/** A file as `{blob, width, height}`, with as many of its pixels as the limits allow. Throws `ValidationError`. */
 export async function readPicture(file) {
   const image = await decoded(file);
   const [width, height] = [image.naturalWidth || 1600, image.naturalHeight || 1200];
@@ -62,7 +62,7 @@ export async function readPicture(file) {
       if (blob && blob.size <= MAX_BYTES) return { blob, width: canvas.width, height: canvas.height };
     }
   }
-  throw new Mistake(t("plan.notAnImage"));
+  throw new ValidationError(t("plan.notAnImage"));
 }
 
 function base64(blob) {
@@ -77,14 +77,15 @@ function base64(blob) {
 /** Store the drawing of a floor, or remove it when `picture` is undefined. `progress` is called with 0 to 1. */
 export async function savePicture(spaceId, floor, picture, progress) {
   const path = `/api/v1/admin/spaces/${encodeURIComponent(spaceId)}/picture?${new URLSearchParams({ floor })}`;
-  if (!picture) return ask("DELETE", path);
+  if (!picture) return apiRequest("DELETE", path);
   const { blob, units } = picture;
-  if (blob.size <= PART_BYTES) return ask("PUT", path, { body: { content: await base64(blob), units } });
+  if (blob.size <= PART_BYTES)
+    return apiRequest("PUT", path, { body: { content: await base64(blob), units } });
   const parts = [];
   for (let at = 0; at < blob.size; at += PART_BYTES) {
     progress(at / blob.size);
     const content = await base64(blob.slice(at, at + PART_BYTES));
-    parts.push((await ask("POST", "/api/v1/admin/picture-parts", { body: { content } })).body.id);
+    parts.push((await apiRequest("POST", "/api/v1/admin/picture-parts", { body: { content } })).body.id);
   }
-  return ask("PUT", path, { body: { parts, units } });
+  return apiRequest("PUT", path, { body: { parts, units } });
 }

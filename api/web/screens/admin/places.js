@@ -14,7 +14,7 @@ export function typedOf(seats) {
   return { desks: names(false), rooms: names(true), capacity };
 }
 
-/** `read()` gives the seats as the API takes them, or throws a Mistake; `typed()` gives the fields unchecked. */
+/** `read()` gives the seats as the API takes them, or throws a ValidationError; `typed()` gives the fields unchecked. */
 export function placeFields(typed = typedOf([]), autofocus = false) {
   const desks = seatListField({ value: typed.desks, label: t("seats"), autofocus });
   const rooms = el("input", {

@@ -6,7 +6,7 @@ import { el } from "../../lib/dom.js";
 import { boundsOf } from "../../lib/plan/geometry.js";
 import { busy, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
-import { button, change, field, fill, form, Mistake, readSpace, t } from "./common.js";
+import { button, change, field, fill, form, readSpace, t, ValidationError } from "./common.js";
 import { PICTURE_TYPES, readPicture, savePicture } from "./picture.js";
 import { Canvas, describe } from "./plan/canvas.js";
 import { commandsOf, onKey, selectionFields, toolbar, tray } from "./plan/controls.js";
@@ -53,7 +53,7 @@ function floorControls(draft, report, addresses) {
         addresses.push(URL.createObjectURL(picture.blob));
         draft.setPicture({ ...picture, address: addresses.at(-1), units: unitsFor(draft, picture) });
       } catch (error) {
-        if (!(error instanceof Mistake)) throw error;
+        if (!(error instanceof ValidationError)) throw error;
         toast(error.message, { kind: "bad" });
       } finally {
         file.value = "";

@@ -1,9 +1,9 @@
 // Programs: service accounts with their tokens, and the keys by which others verify tokens.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { createToken, tokenList } from "../account/tokens.js";
 import { button, check, choice, field, fill, form, frame, here, load, t } from "./common.js";
 
@@ -18,13 +18,13 @@ function add() {
     title: t("programs.add"),
     send: t("save"),
     content: [
-      field(say("app.login"), login),
+      field(translate("app.login"), login),
       field(t("description"), description),
       check(t("administrator"), admin),
     ],
     work: () => {
       const role = admin.checked ? "admin" : "user";
-      return ask("POST", SERVICES, {
+      return apiRequest("POST", SERVICES, {
         body: { login: login.value.trim(), description: description.value, role },
       });
     },
@@ -39,7 +39,7 @@ function serviceCard(each, draw) {
       danger: true,
       send: t("removeSink"),
       content: el("p", { text: t("programs.removeHint") }),
-      work: () => ask("DELETE", `${SERVICES}/${each.id}`),
+      work: () => apiRequest("DELETE", `${SERVICES}/${each.id}`),
     });
   const notes = [each.description, each.role === "admin" && t("administrator"), each.blocked && t("blocked")];
   return card(
@@ -50,7 +50,7 @@ function serviceCard(each, draw) {
     el(
       "div",
       { class: "row" },
-      button(say("tokens.new"), () => createToken(owner)),
+      button(translate("tokens.new"), () => createToken(owner)),
       button(t("removeSink"), () => remove().then(draw)),
     ),
   );
@@ -78,7 +78,7 @@ function rotate(newest = { algorithm: "EdDSA", max_age_days: 90 }) {
       check(t("keys.revoke"), revoke),
     ],
     work: () =>
-      ask("POST", `${KEYS}/rotate`, {
+      apiRequest("POST", `${KEYS}/rotate`, {
         body: { algorithm: algorithm.value, max_age_days: Number(days.value), revoke: revoke.checked },
       }),
   });
@@ -110,7 +110,7 @@ function show(container) {
   );
   const draw = () =>
     load(body, async () => {
-      const [services, keys] = await Promise.all([ask("GET", SERVICES), ask("GET", KEYS)]);
+      const [services, keys] = await Promise.all([apiRequest("GET", SERVICES), apiRequest("GET", KEYS)]);
       fill(
         body,
         el("p", { text: t("programs.hint") }),

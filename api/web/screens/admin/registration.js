@@ -1,6 +1,6 @@
 // Who may create an account. Invitations are on People.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
 import { check, choice, field, fill, folded, frame, href, load, settings, t } from "./common.js";
@@ -41,7 +41,7 @@ function rule(now) {
   const invite = el("p", {}, el("a", { href: href("people"), text: t("registration.invite") }));
   return settings([field(t("whoRegisters"), who), ...parts, invite, rare], async () => {
     const named = domains.value.split(/[\s,;]+/).filter(Boolean);
-    await ask("PATCH", SETTINGS, {
+    await apiRequest("PATCH", SETTINGS, {
       body: {
         registration: who.value,
         mail_domains: named,
@@ -55,7 +55,7 @@ function rule(now) {
 
 function show(container) {
   const body = frame(container, "registration", t("registration"));
-  load(body, async () => fill(body, rule((await ask("GET", SETTINGS)).body)));
+  load(body, async () => fill(body, rule((await apiRequest("GET", SETTINGS)).body)));
 }
 
 export default {

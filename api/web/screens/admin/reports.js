@@ -2,7 +2,7 @@
 // that the colour only repeats it; the map is a table, and the same rows can be had as CSV. Besides: how many booked
 // and came, and how far ahead.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
@@ -16,9 +16,9 @@ import {
   fill,
   frame,
   load,
-  Mistake,
   spaceChoices,
   t,
+  ValidationError,
   weekday,
 } from "./common.js";
 
@@ -166,7 +166,7 @@ export default {
   show(container, parameters) {
     const body = frame(container, "reports", t("reports"));
     load(body, async () => {
-      const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
+      const { items } = (await apiRequest("GET", "/api/v1/admin/spaces")).body;
       const dayOf = (milliseconds) =>
         localText(milliseconds, Intl.DateTimeFormat().resolvedOptions().timeZone).slice(0, 10);
       const space = choice(spaceChoices(items, parameters.space), parameters.space);
@@ -210,7 +210,7 @@ export default {
         "CSV",
         async () =>
           saveFile(
-            (await ask("GET", `${address()}&format=csv&delimiter=${delimiter()}`)).body,
+            (await apiRequest("GET", `${address()}&format=csv&delimiter=${delimiter()}`)).body,
             "text/csv",
             `${what.value}-${by.value}-${from.value}-${to.value}.csv`,
           ),
@@ -218,10 +218,10 @@ export default {
       );
       const draw = () =>
         load(shown, async () => {
-          if (!from.value || !to.value) throw new Mistake(t("datesNeeded"));
-          if (to.value < from.value) throw new Mistake(t("datesReversed"));
+          if (!from.value || !to.value) throw new ValidationError(t("datesNeeded"));
+          if (to.value < from.value) throw new ValidationError(t("datesReversed"));
           const asked = address();
-          const report = (await ask("GET", asked)).body;
+          const report = (await apiRequest("GET", asked)).body;
           if (asked !== address()) return; // the filters were changed meanwhile
           if (what.value === "bookings") {
             const { bookings, people, people_incomplete: incomplete, no_shows: missed } = report.total;

@@ -1,6 +1,6 @@
 // The Rules tab: limits, check-in, zones, groups and parts of the day, in one form with one Save.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el, find } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
 import {
@@ -8,13 +8,13 @@ import {
   change,
   changedOf,
   clockInput,
+  errorMessage,
   field,
   fill,
   folded,
-  Mistake,
   settings,
   t,
-  told,
+  ValidationError,
 } from "./common.js";
 import { groupLimits, zoneRules } from "./exceptions.js";
 import { limitFields } from "./limits.js";
@@ -60,7 +60,7 @@ function dayParts(known) {
         (each) => find(line, `[name=${each}]`).value,
       );
       const ends = end === "00:00" ? "24:00" : end;
-      if (ends <= starts) throw new Mistake(t("endsTooEarly", { name }));
+      if (ends <= starts) throw new ValidationError(t("endsTooEarly", { name }));
       return { name, starts, ends };
     });
   const hint = el("p", { class: "note", text: t("dayPartsHint") });
@@ -70,8 +70,8 @@ function dayParts(known) {
 export default async function rules(body, held, redraw) {
   const checkInPath = `/spaces/${encodeURIComponent(held.id)}/checkin`;
   const [{ body: checkInRule }, { body: groups }] = await Promise.all([
-    ask("GET", `/api/v1${checkInPath}`),
-    ask("GET", "/api/v1/admin/groups"),
+    apiRequest("GET", `/api/v1${checkInPath}`),
+    apiRequest("GET", "/api/v1/admin/groups"),
   ]);
   const limits = limitFields(held.space.policy, { ofSpace: true });
   const checkIn = numberSetting("grace", checkInRule.grace_minutes, CHECK_IN);
@@ -104,13 +104,15 @@ export default async function rules(body, held, redraw) {
     }
     if (grace !== savedGrace) {
       try {
-        await ask("POST", `/api/v1/admin${checkInPath}`, { body: { grace_minutes: grace } });
+        await apiRequest("POST", `/api/v1/admin${checkInPath}`, { body: { grace_minutes: grace } });
       } catch (problem) {
         // Without a refusal from a node, the call may have been carried out.
         const isRefused = problem.status >= 400 && problem.status < 500;
         if (!isRefused) savedGrace = Number.NaN;
         if (!names.length) throw problem;
-        throw new Mistake(`${t(isRefused ? "checkInNotSaved" : "checkInUnknown")} ${told(problem)}`);
+        throw new ValidationError(
+          `${t(isRefused ? "checkInNotSaved" : "checkInUnknown")} ${errorMessage(problem)}`,
+        );
       }
     }
     toast(t("saved"));

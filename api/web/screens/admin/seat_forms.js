@@ -13,9 +13,9 @@ import {
   field,
   form,
   instantOf,
-  Mistake,
   moment,
   t,
+  ValidationError,
 } from "./common.js";
 import { valuesOf } from "./fields.js";
 import { kindFields } from "./rooms.js";
@@ -137,7 +137,7 @@ export async function edit(held, seats, redraw) {
       isRenamed &&
       held.space.seats.some((seat) => seat.id !== first.id && nameKey(seat.label) === nameKey(label))
     )
-      throw new Mistake(t("list.known", { seats: label }));
+      throw new ValidationError(t("list.known", { seats: label }));
     const body = { ...(isRenamed && { label }), ...shared.changesOf(first) };
     return !Object.keys(body).length || change(held, { path: pathOf(first), body, title: t("save") });
   };
@@ -174,12 +174,18 @@ export async function remove(held, seats, redraw) {
     !(await confirmDialog(t("desks.deleteHint"), { danger: true, title, confirm: t("desks.delete") }))
   )
     return;
-  const says = deleted ? t("desks.removeHint", { deleted, retired }) : t("desks.retireHint");
+  const description = deleted ? t("desks.removeHint", { deleted, retired }) : t("desks.retireHint");
   // Retiring one desk needs no request that an older cluster would refuse.
   const done =
     seats.length === 1 && retired
-      ? await change(held, { path: pathOf(seats[0]), body: { retired: true }, title, says, look: true })
-      : await changeSeats(held, body, { title, says, look: retired > 0 });
+      ? await change(held, {
+          path: pathOf(seats[0]),
+          body: { retired: true },
+          title,
+          description,
+          look: true,
+        })
+      : await changeSeats(held, body, { title, description, look: retired > 0 });
   if (done) toast(t(retired ? "saved" : "desks.deleted", { what }));
   await redraw();
 }
@@ -198,12 +204,12 @@ export async function outages(held, seat, redraw) {
       "aria-label": label,
     });
   const kept = seat.outages.map((each) => ({ ...each, reason: each.reason || "" }));
-  const send = (list, says) =>
+  const send = (list, description) =>
     change(held, {
       path: pathOf(seat),
       body: { outages: list },
       title: t("outageOf", { seat: seat.label }),
-      says,
+      description,
       look: true,
     });
   const list = el(
@@ -251,7 +257,7 @@ export async function outages(held, seat, redraw) {
     work: (shape) => {
       const { first, last, opens, closes, reason } = Object.fromEntries(new FormData(shape));
       const zone = held.space.timezone;
-      const says = t("outageHint", {
+      const description = t("outageHint", {
         seat: seat.label,
         when: `${dayName(first)}, ${opens} – ${dayName(last)}, ${closes}`,
       });
@@ -260,7 +266,7 @@ export async function outages(held, seat, redraw) {
           ...kept,
           { starts_at: instantOf(first, opens, zone), ends_at: instantOf(last, closes, zone), reason },
         ],
-        says,
+        description,
       );
     },
   });

@@ -2,7 +2,7 @@
 // client/seat_lists.py.
 
 import { el } from "../../lib/dom.js";
-import { field, fill, Mistake, t } from "./forms.js";
+import { field, fill, t, ValidationError } from "./forms.js";
 
 const MAX_SEATS = 1000;
 const MAX_NAME = 100;
@@ -27,7 +27,7 @@ function expanded(part) {
   if (!found && !TWO_ENDS.test(part)) return [part];
   const [, prefix, first, inner, last, suffix] = found ?? [];
   if (!found || Number(last) < Number(first) || !["", suffix].includes(inner))
-    throw new Mistake(t("list.badRange", { part }));
+    throw new ValidationError(t("list.badRange", { part }));
   const length = Math.min(Number(last) - Number(first), MAX_SEATS) + 1;
   return Array.from(
     { length },
@@ -44,17 +44,17 @@ function itemsOf(text) {
     if (!part) continue;
     const names = groups[3] === undefined || part.length > 2 * MAX_NAME + 3 ? [part] : expanded(part);
     if (names.some((name) => name.length > MAX_NAME))
-      throw new Mistake(t("list.tooLong", { part: `${part.slice(0, 30)}…`, max: MAX_NAME }));
+      throw new ValidationError(t("list.tooLong", { part: `${part.slice(0, 30)}…`, max: MAX_NAME }));
     items.push(names);
     count += names.length;
-    if (count > MAX_SEATS) throw new Mistake(t("list.tooMany", { max: MAX_SEATS }));
+    if (count > MAX_SEATS) throw new ValidationError(t("list.tooMany", { max: MAX_SEATS }));
   }
   return items;
 }
 
 /**
  * The names in a list separated by commas or lines. "Desk 1-Desk 3" and "Desk 1-3" are ranges, and "A01-A12"
- * keeps its zeros. A name in quotes is taken as it is. Throws a Mistake.
+ * keeps its zeros. A name in quotes is taken as it is. Throws a ValidationError.
  */
 export const seatNames = (text) => itemsOf(text).flat();
 
@@ -73,15 +73,15 @@ export const seatListOf = (names) =>
 
 const someOf = (names) => [...new Set(names)].slice(0, 5).join(", ") + (names.length > 5 ? "…" : "");
 
-/** The names in `text`. Throws a Mistake for one that the space has (`existing`) or another list has (`listed`). */
+/** The names in `text`. Throws a ValidationError for one that the space has (`existing`) or another list has (`listed`). */
 export function checkedNames(text, existing, listed = []) {
   const names = seatNames(text);
   const taken = new Set(existing.map(nameKey));
   const known = names.filter((name) => taken.has(nameKey(name)));
-  if (known.length) throw new Mistake(t("list.known", { seats: someOf(known) }));
+  if (known.length) throw new ValidationError(t("list.known", { seats: someOf(known) }));
   const twice = [...listed, ...names].filter((name) => taken.size === taken.add(nameKey(name)).size);
-  if (twice.length) throw new Mistake(t("list.twice", { seats: someOf(twice) }));
-  if (taken.size > MAX_SEATS) throw new Mistake(t("list.tooMany", { max: MAX_SEATS }));
+  if (twice.length) throw new ValidationError(t("list.twice", { seats: someOf(twice) }));
+  if (taken.size > MAX_SEATS) throw new ValidationError(t("list.tooMany", { max: MAX_SEATS }));
   return names;
 }
 
@@ -107,16 +107,17 @@ export function seatListField({
   const update = () => {
     /** @type {string[]} */
     let names = [];
-    let mistake = "";
+    let validationError = "";
     try {
       names = checkedNames(input.value, existing);
     } catch (error) {
-      if (!(error instanceof Mistake)) throw error;
-      mistake = error.message;
+      if (!(error instanceof ValidationError)) throw error;
+      validationError = error.message;
     }
-    input.setCustomValidity(mistake || (names.length ? "" : t("list.empty")));
-    status.className = mistake ? "warn" : names.length ? "" : "note";
-    status.textContent = mistake || (names.length ? t("seats_", { count: names.length }) : t("list.waiting"));
+    input.setCustomValidity(validationError || (names.length ? "" : t("list.empty")));
+    status.className = validationError ? "warn" : names.length ? "" : "note";
+    status.textContent =
+      validationError || (names.length ? t("seats_", { count: names.length }) : t("list.waiting"));
     chips.hidden = !names.length;
     fill(chips, names.length ? itemsOf(input.value).flatMap(chipsOf) : []);
   };

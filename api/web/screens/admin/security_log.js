@@ -1,9 +1,9 @@
 // Everybody's security log: filters, an export and a receipt.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { recordList } from "../account/security_log.js";
 import { button, choice, field, frame, href, t } from "./common.js";
 
@@ -13,7 +13,7 @@ const KINDS = ["not-me", "log-in-failed", "logged-in", "registered", "password-r
 async function saveAll() {
   const lines = [];
   for (let query = ""; query !== null; ) {
-    const { body } = await ask("GET", `${PATH}?limit=200${query}`);
+    const { body } = await apiRequest("GET", `${PATH}?limit=200${query}`);
     lines.push(...body.items.map((each) => `${JSON.stringify(each)}\n`));
     query = body.next && `&cursor=${body.next}`;
   }
@@ -21,7 +21,11 @@ async function saveAll() {
 }
 
 async function saveReceipt() {
-  saveFile(JSON.stringify((await ask("GET", `${PATH}/receipt`)).body), "application/json", "receipt.json");
+  saveFile(
+    JSON.stringify((await apiRequest("GET", `${PATH}/receipt`)).body),
+    "application/json",
+    "receipt.json",
+  );
 }
 
 const person = ({ subject, subject_login, subject_display_name: name }) =>
@@ -34,10 +38,13 @@ function show(container, { user_id = "", what = "", address = "" }) {
     container,
     "security",
     t("security"),
-    button(say("security.export"), saveAll),
-    button(say("security.receipt"), saveReceipt),
+    button(translate("security.export"), saveAll),
+    button(translate("security.receipt"), saveReceipt),
   );
-  const kind = choice([["", t("all")], ...KINDS.map((each) => [each, say(`security.what.${each}`)])], what);
+  const kind = choice(
+    [["", t("all")], ...KINDS.map((each) => [each, translate(`security.what.${each}`)])],
+    what,
+  );
   const from = el("input", { type: "search", value: address, maxlength: 64 });
   const submit = (event) => {
     event.preventDefault();
@@ -48,7 +55,7 @@ function show(container, { user_id = "", what = "", address = "" }) {
       "form",
       { class: "row admin-filters", on: { submit } },
       field(t("kind"), kind),
-      field(say("security.address"), from),
+      field(translate("security.address"), from),
       el("button", { text: t("show") }),
     ),
     recordList(PATH, { user_id, what, address }, person),

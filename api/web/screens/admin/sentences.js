@@ -79,7 +79,7 @@ export function numberSetting(name, stored, { units, usual, max = MAX_STORED, st
   const sentence = el("p", { class: "admin-sentence" }, before, fields, after);
   const { input, node } = row(name, stored > 0, sentence, hint);
   const exact = () => Number((number.valueAsNumber * units[unit.value]).toFixed(6));
-  const mistake = () => {
+  const validationError = () => {
     if (!(exact() >= step && exact() <= max)) {
       const largest = units[unit.value];
       const highest = max >= largest ? max - (max % largest) : max;
@@ -92,7 +92,7 @@ export function numberSetting(name, stored, { units, usual, max = MAX_STORED, st
     for (const option of unit.options)
       option.text = t(`unit.${option.value}`, { count: Number(number.value) });
     onlyUnit.textContent = unit.options[0].text;
-    number.setCustomValidity(mistake());
+    number.setCustomValidity(validationError());
   };
   node.addEventListener("input", update);
   update();

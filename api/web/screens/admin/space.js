@@ -84,7 +84,7 @@ function general(body, held, redraw) {
     (await mayLeave()) &&
     save(
       held,
-      { body: { retired: !retired }, title: t(words), says: t(`${words}Hint`), look: !retired },
+      { body: { retired: !retired }, title: t(words), description: t(`${words}Hint`), look: !retired },
       redraw,
     );
   fill(

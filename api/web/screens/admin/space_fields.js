@@ -1,6 +1,6 @@
 // What a new space is asked for, in the setup guide and in the "New space" dialog, and how it is created.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el, find } from "../../lib/dom.js";
 import { locale } from "../../lib/i18n.js";
 import {
@@ -10,9 +10,9 @@ import {
   clockInput,
   DAYS,
   field,
-  Mistake,
   readSpace,
   t,
+  ValidationError,
   weekday,
 } from "./common.js";
 
@@ -88,10 +88,10 @@ export function zoneField(value, note = "") {
     const timeZone = zoneNamed(input.value);
     const time = timeZone && new Date().toLocaleTimeString(locale(), { timeZone, timeStyle: "short" });
     // The server may know a stored zone that this browser does not.
-    const mistake = time || input.value === value ? "" : t("setup.badZone");
+    const validationError = time || input.value === value ? "" : t("setup.badZone");
     const hints = [time && t("setup.timeThere", { time }), note];
-    find(node, "small").textContent = mistake || hints.filter(Boolean).join(". ");
-    input.setCustomValidity(mistake);
+    find(node, "small").textContent = validationError || hints.filter(Boolean).join(". ");
+    input.setCustomValidity(validationError);
   };
   input.addEventListener("focus", () => options.append(...zoneOptions()), { once: true });
   input.addEventListener("input", update);
@@ -118,7 +118,7 @@ export function nameFields(draft) {
   };
 }
 
-/** The working days, their hours and the length of a slot. `check()` throws a Mistake when they do not fit together. */
+/** The working days, their hours and the length of a slot. `check()` throws a ValidationError when they do not fit together. */
 export function hoursFields(draft) {
   const ticks = DAYS.map((value, number) =>
     el("input", {
@@ -163,9 +163,9 @@ export function hoursFields(draft) {
     ],
     read,
     check() {
-      if (!read().days.length) throw new Mistake(t("setup.noDays"));
-      if (length() <= 0) throw new Mistake(t("setup.closesEarly"));
-      if (read().slot_minutes > length()) throw new Mistake(t("setup.slotTooLong"));
+      if (!read().days.length) throw new ValidationError(t("setup.noDays"));
+      if (length() <= 0) throw new ValidationError(t("setup.closesEarly"));
+      if (read().slot_minutes > length()) throw new ValidationError(t("setup.slotTooLong"));
     },
   };
 }
@@ -177,9 +177,11 @@ export function hoursFields(draft) {
 export async function createSpace({ days: _, ...draft }, seats) {
   const body = { ...draft, seats: seats.filter((seat) => !seat.capacity) };
   try {
-    return await readSpace((await ask("POST", "/api/v1/admin/spaces", { body })).body.space_id);
+    return await readSpace((await apiRequest("POST", "/api/v1/admin/spaces", { body })).body.space_id);
   } catch (problem) {
-    throw problem.code === "space-exists" ? new Mistake(t("setup.nameTaken", { name: draft.name })) : problem;
+    throw problem.code === "space-exists"
+      ? new ValidationError(t("setup.nameTaken", { name: draft.name }))
+      : problem;
   }
 }
 

@@ -1,6 +1,6 @@
 // All spaces, what is left to set up, and creating and deleting a space.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
@@ -49,7 +49,7 @@ export function deletionCard(held) {
     const title = t("desks.deleteTitle", { what: name });
     if (!(await confirmDialog(t("deleteSpaceHint"), { danger: true, title, confirm: t("deleteSpace") })))
       return;
-    await ask("DELETE", `/api/v1/admin/spaces/${encodeURIComponent(held.id)}`);
+    await apiRequest("DELETE", `/api/v1/admin/spaces/${encodeURIComponent(held.id)}`);
     toast(t("desks.deleted", { what: name }));
     location.hash = href("spaces");
   };

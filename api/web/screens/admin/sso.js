@@ -1,9 +1,9 @@
 // Single sign-on: identity providers, who waits for approval, and whether passwords still work.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { mayLeave } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { toast } from "../../lib/ui.js";
 import {
@@ -17,9 +17,9 @@ import {
   frame,
   here,
   load,
-  Mistake,
   settings,
   t,
+  ValidationError,
 } from "./common.js";
 import { beginTest, testResult } from "./sso_test.js";
 
@@ -70,7 +70,7 @@ function presetField(presets) {
 
 /** Resolves with the provider as it was saved. */
 async function edit(now, presets = []) {
-  const groups = (await ask("GET", "/api/v1/admin/groups")).body.items;
+  const groups = (await apiRequest("GET", "/api/v1/admin/groups")).body.items;
   const mapped = groups.map(({ id }) => input(null, now.groups[id]));
   const line = (name, more = {}, hint = "") => field(t(`sso.${name}`), input(name, now[name], more), hint);
   const fixed = { required: true, readonly: Boolean(now.id) };
@@ -110,7 +110,8 @@ async function edit(now, presets = []) {
     ],
     work: async (shape) => {
       const { id, ...given } = Object.fromEntries(new FormData(shape));
-      if (!now.id && PLACEHOLDER.test(String(given.issuer))) throw new Mistake(t("sso.issuerUnfinished"));
+      if (!now.id && PLACEHOLDER.test(String(given.issuer)))
+        throw new ValidationError(t("sso.issuerUnfinished"));
       const body = {
         ...given,
         client_secret: given.client_secret || null,
@@ -121,7 +122,7 @@ async function edit(now, presets = []) {
           groups.map((each, at) => [each.id, mapped[at].value]).filter(([, name]) => name),
         ),
       };
-      return (await ask("PUT", `${PATH}/providers/${id}`, { body })).body;
+      return (await apiRequest("PUT", `${PATH}/providers/${id}`, { body })).body;
     },
   });
 }
@@ -133,7 +134,7 @@ function providerCard(each, act, warning) {
       danger: true,
       send: t("removeSink"),
       content: el("p", { text: t("sso.removeHint") }),
-      work: () => ask("DELETE", `${PATH}/providers/${each.id}`),
+      work: () => apiRequest("DELETE", `${PATH}/providers/${each.id}`),
     });
   return el(
     "section",
@@ -168,10 +169,14 @@ function applicantRow(each, act) {
     ];
     return form({
       title: each.login,
-      send: say("desk.do.approve"),
-      content: [el("p", { text: who }), field(say("app.login"), login), check(t("sso.existing"), existing)],
+      send: translate("desk.do.approve"),
+      content: [
+        el("p", { text: who }),
+        field(translate("app.login"), login),
+        check(t("sso.existing"), existing),
+      ],
       work: () =>
-        ask("POST", `${path}/approve`, { body: { login: login.value, existing: existing.checked } }),
+        apiRequest("POST", `${path}/approve`, { body: { login: login.value, existing: existing.checked } }),
     });
   };
   return el(
@@ -179,15 +184,15 @@ function applicantRow(each, act) {
     {},
     el("b", { text: each.login }),
     el("span", { class: "note", text: who }),
-    act(say("desk.do.approve"), approve),
-    act(say("desk.do.decline"), () => ask("DELETE", path)),
+    act(translate("desk.do.approve"), approve),
+    act(translate("desk.do.decline"), () => apiRequest("DELETE", path)),
   );
 }
 
 function passwords(named) {
   const logins = input("logins", named.join(", "));
   return settings(field(t("sso.breakGlass"), logins, t("sso.breakGlassHint")), async () => {
-    await ask("PUT", `${PATH}/break-glass`, { body: { logins: words(logins.value) } });
+    await apiRequest("PUT", `${PATH}/break-glass`, { body: { logins: words(logins.value) } });
     toast(t("saved"));
   });
 }
@@ -201,11 +206,11 @@ function show(container, { code = "" }) {
     container,
     "sso",
     t("sso"),
-    act(t("sso.add"), async () => edit(NEW, (await ask("GET", PATH)).body.presets), "main"),
+    act(t("sso.add"), async () => edit(NEW, (await apiRequest("GET", PATH)).body.presets), "main"),
   );
   const draw = (saved) =>
     load(body, async () => {
-      const { providers, applicants, break_glass: named } = (await ask("GET", PATH)).body;
+      const { providers, applicants, break_glass: named } = (await apiRequest("GET", PATH)).body;
       fill(
         body,
         result,

@@ -1,13 +1,15 @@
 // The test log-in: sends the browser to a provider, and shows which claims came back and what they would do.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { button, fill, folded, load, t } from "./common.js";
 
 const PATH = "/api/v1/admin/sso";
 
 export async function beginTest(provider) {
-  location.assign((await ask("POST", `${PATH}/providers/${provider.id}/test`, { body: {} })).body.path);
+  location.assign(
+    (await apiRequest("POST", `${PATH}/providers/${provider.id}/test`, { body: {} })).body.path,
+  );
 }
 
 const facts = (rows) =>
@@ -46,8 +48,8 @@ const accountFacts = (account, groups) =>
 export function testResult(code) {
   const body = el("div", { "aria-live": "polite" }, el("p", { text: t("sso.test.asking") }));
   load(body, async () => {
-    const groups = (await ask("GET", "/api/v1/admin/groups")).body.items;
-    const report = (await ask("POST", `${PATH}/test-result`, { body: { code }, slow: true })).body;
+    const groups = (await apiRequest("GET", "/api/v1/admin/groups")).body.items;
+    const report = (await apiRequest("POST", `${PATH}/test-result`, { body: { code }, slow: true })).body;
     const isGood = ["logs-in", "gets-account"].includes(report.outcome);
     fill(
       body,

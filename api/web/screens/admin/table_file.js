@@ -1,8 +1,8 @@
 // A file to import: its field, what the server understood of it, and the controls that correct that.
 
 import { el } from "../../lib/dom.js";
-import { knows, say } from "../../lib/i18n.js";
-import { choice, field, folded, Mistake, t } from "./forms.js";
+import { knows, translate } from "../../lib/i18n.js";
+import { choice, field, folded, t, ValidationError } from "./forms.js";
 
 const MAX_BYTES = 1024 * 1024; // of a file in one request
 const MAX_MAPPED = 200;
@@ -31,7 +31,7 @@ export function base64Of(file) {
     const reader = new FileReader();
     reader.onload = () => resolve(String(reader.result).split(",")[1] ?? "");
     // Browsers refuse a file that has changed since it was chosen.
-    reader.onerror = () => reject(new Mistake(t("file.changed")));
+    reader.onerror = () => reject(new ValidationError(t("file.changed")));
     reader.readAsDataURL(file);
   });
 }
@@ -54,8 +54,9 @@ export class TableFile {
   /** The members of a request that carry the file and its corrections. */
   async body() {
     const file = this.input.files?.[0];
-    if (!file) throw new Mistake(t("file.changed"));
-    if (file.size > MAX_BYTES) throw new Mistake(t("line.file-too-large", { value: MAX_BYTES / 2 ** 20 }));
+    if (!file) throw new ValidationError(t("file.changed"));
+    if (file.size > MAX_BYTES)
+      throw new ValidationError(t("line.file-too-large", { value: MAX_BYTES / 2 ** 20 }));
     return { file: await base64Of(file), ...this.given() };
   }
 
@@ -190,7 +191,9 @@ function rows(preview, title) {
         )
       : el("td", { text: word(name, values[name]) });
   const action = ({ action, reason }) => {
-    const why = knows(`admin.skip.${reason}`) ? t(`skip.${reason}`) : reason && say(`history.${reason}`);
+    const why = knows(`admin.skip.${reason}`)
+      ? t(`skip.${reason}`)
+      : reason && translate(`history.${reason}`);
     return t(`action.${action}`) + (why ? `: ${why}` : "");
   };
   const headings = [t("file.line"), t("file.action"), ...names.map(fieldName)];

@@ -1,10 +1,10 @@
 // Import and export. A file is checked and previewed first, and then imported whole or not at all.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { busy, toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, frame, load, spaceChoices, t } from "./common.js";
 import { ImportJob, isLarge, needsJob } from "./import_job.js";
@@ -56,7 +56,9 @@ function importing(spaces) {
   const carryOut = (body) =>
     load(shown, async () => {
       try {
-        finish(job ? await runJob(job, false) : (await ask("POST", path(), { body, slow: true })).body);
+        finish(
+          job ? await runJob(job, false) : (await apiRequest("POST", path(), { body, slow: true })).body,
+        );
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
         finish(problem.body); // somebody was quicker
@@ -64,7 +66,7 @@ function importing(spaces) {
     });
   const look = () =>
     load(shown, async () => {
-      const mine = forget();
+      const mine = clear();
       const chosen = file.input.files?.[0];
       const terms = {
         what: what.value,
@@ -77,7 +79,7 @@ function importing(spaces) {
         : hasJobs && isLarge(chosen)
           ? null
           : { ...terms, ...(await file.body()) };
-      let found = body && (await ask("POST", `${path()}?dry_run=true`, { body, slow: true })).body;
+      let found = body && (await apiRequest("POST", `${path()}?dry_run=true`, { body, slow: true })).body;
       if (mine === latest && hasJobs && (!found || needsJob(found))) {
         job = new ImportJob(chosen, { ...terms, ...file.given() }, stopped);
         found = await runJob(job, true);
@@ -87,7 +89,7 @@ function importing(spaces) {
       const go = button(t("importNow"), () => carryOut(body), "main");
       fill(shown, file.report(found), work && el("div", { class: "row" }, go));
     });
-  const forget = () => {
+  const clear = () => {
     job?.stop();
     job = null;
     latest += 1;
@@ -98,7 +100,7 @@ function importing(spaces) {
   };
   const file = new TableFile(look);
   const begin = () => {
-    forget();
+    clear();
     historyField.hidden = what.value !== "bookings";
     spaceField.hidden = what.value === "people" || isPasses();
     hint.textContent = t(`importHint.${what.value}`);
@@ -132,9 +134,12 @@ function exporting(spaces) {
     "bookings",
   );
   const space = choice([["", t("all")], ...spaces], "");
-  const status = choice([["", t("all")], ...STATUSES.map((each) => [each, say(`history.${each}`)])], "");
+  const status = choice(
+    [["", t("all")], ...STATUSES.map((each) => [each, translate(`history.${each}`)])],
+    "",
+  );
   const [from, to] = [el("input", { type: "date" }), el("input", { type: "date" })];
-  const ofBookings = [field(t("from"), from), field(t("to"), to), field(say("history.status"), status)];
+  const ofBookings = [field(t("from"), from), field(t("to"), to), field(translate("history.status"), status)];
   const spaceField = field(t("space"), space);
   const show = () => {
     spaceField.hidden = what.value === "people";
@@ -151,7 +156,7 @@ function exporting(spaces) {
       ...(what.value === "bookings" ? { from: from.value, to: to.value, status: status.value } : {}),
     };
     const query = new URLSearchParams(Object.entries(given).filter(([, value]) => value));
-    const { body } = await ask("GET", `/api/v1/admin/export?${query}`, { slow: true });
+    const { body } = await apiRequest("GET", `/api/v1/admin/export?${query}`, { slow: true });
     saveFile(body, format === "csv" ? "text/csv" : body.type, `${what.value}.${format}`);
   };
   return el(
@@ -176,7 +181,7 @@ export default {
   show(container) {
     const body = frame(container, "tables", t("tables"));
     load(body, async () => {
-      const { items } = (await ask("GET", "/api/v1/admin/spaces")).body;
+      const { items } = (await apiRequest("GET", "/api/v1/admin/spaces")).body;
       const spaces = items.map((each) => [each.space.id, each.space.name]); // retired ones still have a history
       fill(body, importing(spaceChoices(items)), exporting(spaces));
     });

@@ -1,6 +1,6 @@
 // Where events go: webhooks, mail and the broker; what could not be delivered, to try again or to forget.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el, findAll } from "../../lib/dom.js";
 import { apiLanguage } from "../../lib/i18n.js";
 import { toast } from "../../lib/ui.js";
@@ -51,7 +51,7 @@ async function create(redraw) {
     work: async (shape) => {
       const given = new FormData(shape);
       return (
-        await ask("POST", "/api/v1/admin/webhooks", {
+        await apiRequest("POST", "/api/v1/admin/webhooks", {
           body: {
             url: given.get("url"),
             description: given.get("description"),
@@ -81,12 +81,13 @@ function card(sink, hook, redraw) {
       danger: true,
       content: [el("p", { text: t("rotateHint") }), field(t("overlap"), hours)],
       work: async () =>
-        (await ask("POST", hookPath(id, "/rotate"), { body: { overlap_hours: Number(hours.value) } })).body,
+        (await apiRequest("POST", hookPath(id, "/rotate"), { body: { overlap_hours: Number(hours.value) } }))
+          .body,
     });
     if (made) await showOnce(t("secret"), t("secretHint"), made.secret);
   };
   const test = async () => {
-    const { body } = await ask("POST", hookPath(id, "/test"));
+    const { body } = await apiRequest("POST", hookPath(id, "/test"));
     toast(
       body.delivered
         ? t("tested", { milliseconds: body.duration_ms })
@@ -101,7 +102,7 @@ function card(sink, hook, redraw) {
       danger: true,
       content: [el("p", { text: t("removeSinkHint", { name, count: sink.held + sink.dead_letters }) })],
       work: async () => {
-        await ask("DELETE", sinkPath(id));
+        await apiRequest("DELETE", sinkPath(id));
         return true;
       },
     });
@@ -147,8 +148,8 @@ function card(sink, hook, redraw) {
         text: t("letters_", { count: sink.dead_letters }),
       }),
       sink.state === "active"
-        ? act("pause", () => ask("POST", sinkPath(id, "/pause")))
-        : act("resume", () => ask("POST", sinkPath(id, "/resume"))),
+        ? act("pause", () => apiRequest("POST", sinkPath(id, "/pause")))
+        : act("resume", () => apiRequest("POST", sinkPath(id, "/resume"))),
       ...(hook ? [act("test", test), act("rotate", rotate)] : []),
       act("removeSink", remove),
     ),
@@ -178,8 +179,11 @@ function letters(container, id) {
             el("p", { text: t(ids.length ? `${key}Chosen` : `${key}All`, { count: ids.length || total }) }),
           ],
           work: async () =>
-            (await ask("POST", sinkPath(id, `/dead-letters/${path}`), { body: ids.length ? { ids } : {} }))
-              .body,
+            (
+              await apiRequest("POST", sinkPath(id, `/dead-letters/${path}`), {
+                body: ids.length ? { ids } : {},
+              })
+            ).body,
         });
         if (done) {
           toast(t("lettersDone", { count: done.count }));
@@ -193,8 +197,8 @@ function letters(container, id) {
   const draw = (cursor = "") =>
     load(foot, async () => {
       const [page, sink] = await Promise.all([
-        ask("GET", sinkPath(id, `/dead-letters${cursor && `?cursor=${cursor}`}`)),
-        ask("GET", sinkPath(id)),
+        apiRequest("GET", sinkPath(id, `/dead-letters${cursor && `?cursor=${cursor}`}`)),
+        apiRequest("GET", sinkPath(id)),
       ]);
       total = sink.body.dead_letters;
       if (!cursor) fill(rows);
@@ -248,7 +252,7 @@ export default {
     const draw = () =>
       load(body, async () => {
         const [sinks, hooks] = await Promise.all(
-          ["sinks", "webhooks"].map((each) => ask("GET", `/api/v1/admin/${each}`)),
+          ["sinks", "webhooks"].map((each) => apiRequest("GET", `/api/v1/admin/${each}`)),
         );
         const known = new Map(hooks.body.items.map((each) => [each.id, each]));
         fill(

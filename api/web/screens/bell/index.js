@@ -3,11 +3,11 @@
 // is logged in. What others did is counted, and whoever does not see the number hears of it; what one has
 // done oneself is only listed.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { menu } from "../../lib/dialog.js";
 import { byId, clear, el, icon } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
-import { knows, say } from "../../lib/i18n.js";
+import { knows, translate } from "../../lib/i18n.js";
 import { nameOf, onUser, user } from "../../lib/session.js";
 import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
@@ -37,9 +37,9 @@ export function bell() {
   const panel = el(
     "section",
     { id: "bell-panel", class: "card panel" },
-    el("h2", { text: say("bell.title") }),
+    el("h2", { text: translate("bell.title") }),
     el("ul", { id: "bell-list", class: "plain" }),
-    el("p", { id: "bell-empty", class: "quiet", text: say("bell.empty") }),
+    el("p", { id: "bell-empty", class: "quiet", text: translate("bell.empty") }),
   );
   queueMicrotask(draw);
   const box = menu(button, panel, {
@@ -54,7 +54,7 @@ export function bell() {
 
 function draw() {
   if (!byId("bell")) return;
-  byId("bell").setAttribute("aria-label", say("bell.label", { count: kept.unread }));
+  byId("bell").setAttribute("aria-label", translate("bell.label", { count: kept.unread }));
   byId("bell-count").textContent = String(kept.unread || "");
   byId("bell-empty").hidden = kept.items.length > 0;
   clear(byId("bell-list")).append(
@@ -72,17 +72,17 @@ function draw() {
 /** What has happened, to which place, and the reason that somebody else gave. */
 function textOf({ type, data }) {
   if (type === "user.requests-waiting")
-    return say(`bell.told.${type}`, {
+    return translate(`bell.told.${type}`, {
       count: data.waiting,
       space: spaceOf(data.space_id)?.name ?? data.space_id,
     });
   if (type === "user.colleague-booked") {
-    const others = data.others ? ` ${say("bell.others", { count: data.others })}` : "";
-    return `${say(`bell.told.${type}`, { who: data.who })}: ${placeName(data)}.${others}`;
+    const others = data.others ? ` ${translate("bell.others", { count: data.others })}` : "";
+    return `${translate(`bell.told.${type}`, { who: data.who })}: ${placeName(data)}.${others}`;
   }
-  const told = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
-  const reason = told ? ` ${say("bell.because", { reason: data.reason })}` : "";
-  return `${say(`bell.told.${type}`)}: ${placeName(data)}.${reason}`;
+  const hasReason = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
+  const reason = hasReason ? ` ${translate("bell.because", { reason: data.reason })}` : "";
+  return `${translate(`bell.told.${type}`)}: ${placeName(data)}.${reason}`;
 }
 
 function remember() {
@@ -91,18 +91,20 @@ function remember() {
   draw();
 }
 
-async function take(told) {
-  const type = told.type.replace("deskraft.", "").replace("meeting.notified", `meeting.${told.data.notice}`);
+async function take(event) {
+  const type = event.type
+    .replace("deskraft.", "")
+    .replace("meeting.notified", `meeting.${event.data.notice}`);
   if (!kept.user || !knows(`bell.told.${type}`)) return;
   await spaces();
   if (type === "user.colleague-booked") {
     // Events name nobody.
-    const { colleagues } = (await ask("GET", "/api/v1/me/colleagues")).body;
-    told.data.who = colleagues.filter((each) => each.id === told.data.colleague_id).map(nameOf)[0];
-    if (!told.data.who) return; // one has thought better of it
+    const { colleagues } = (await apiRequest("GET", "/api/v1/me/colleagues")).body;
+    event.data.who = colleagues.filter((each) => each.id === event.data.colleague_id).map(nameOf)[0];
+    if (!event.data.who) return; // one has thought better of it
   }
-  kept.items = [{ type, data: told.data, at: told.time }, ...kept.items].slice(0, KEPT);
-  const own = told.data.by_user_id === kept.user || BY_ONESELF.includes(type);
+  kept.items = [{ type, data: event.data, at: event.time }, ...kept.items].slice(0, KEPT);
+  const own = event.data.by_user_id === kept.user || BY_ONESELF.includes(type);
   if (!own && byId("bell-panel")?.hidden !== false) kept.unread += 1;
   remember();
   if (!own && byId("bell-said")) byId("bell-said").textContent = textOf(kept.items[0]);
@@ -115,8 +117,8 @@ function begin(now) {
   const before = JSON.parse(sessionStorage.getItem(PLACE) || "null");
   kept = now && before?.user === now.id ? before : { user: now?.id ?? null, items: [], unread: 0 };
   stop = user()
-    ? followOwn(TYPES, (told) => {
-        take(told).catch(console.error);
+    ? followOwn(TYPES, (event) => {
+        take(event).catch(console.error);
       })
     : null;
   // What is kept is named anew once the spaces are known; until then by ids.

@@ -2,7 +2,7 @@
 // not available. results.js and own_booking.js draw into it too.
 
 import { byId, clear, el, find, icon } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { isApproved } from "../../lib/spaces.js";
@@ -16,7 +16,9 @@ const REPEATS = ["1", "2", "3", "4", "6", "8", "12", "d5", "d10", "d20", "m3", "
 
 const repeatText = (repeat) => {
   const kind = { d: "book.workdays", m: "book.months" }[repeat[0]] || "book.weeks";
-  return repeat === "1" ? say("book.once") : say(kind, { count: Number(repeat.replace(/\D/, "")) });
+  return repeat === "1"
+    ? translate("book.once")
+    : translate(kind, { count: Number(repeat.replace(/\D/, "")) });
 };
 
 export class ActionBar {
@@ -27,7 +29,7 @@ export class ActionBar {
     this.when = (place, dayOnly = false) => whenOf(screen.space, place, dayOnly);
     /** @type {string | null} */
     this.mode = null;
-    this.node = el("section", { class: "book-bar card", "aria-label": say("book.bar"), hidden: true });
+    this.node = el("section", { class: "book-bar card", "aria-label": translate("book.bar"), hidden: true });
     this.node.addEventListener("keydown", ({ key }) => {
       if (key === "Escape") this.dismiss();
     });
@@ -83,15 +85,15 @@ export class ActionBar {
   }
 
   /** Let a screen reader say it. */
-  tell(text) {
-    this.screen.said.textContent = text;
+  showMessage(text) {
+    this.screen.announcement.textContent = text;
   }
 
   button(key, action, kind = "quiet", more = {}) {
     return el("button", {
       type: "button",
       class: kind,
-      text: say(key),
+      text: translate(key),
       on: { click: action },
       ...more,
     });
@@ -113,8 +115,8 @@ export class ActionBar {
       {
         type: "button",
         class: "quiet only",
-        "aria-label": say(key),
-        title: say(key),
+        "aria-label": translate(key),
+        title: translate(key),
         on: { click: this.dismiss },
       },
       icon("close"),
@@ -124,7 +126,7 @@ export class ActionBar {
   /** Where one sees when a seat is free. */
   week({ space_id: space, seat_id: seat, starts_at: from }) {
     const href = hash("week", { space, seat, date: dateOf(from) });
-    return el("a", { class: "button quiet", href, text: say("book.week") });
+    return el("a", { class: "button quiet", href, text: translate("book.week") });
   }
 
   options(places) {
@@ -154,7 +156,7 @@ export class ActionBar {
       !place.here &&
       el(
         "select",
-        { "aria-label": say("book.repeat") },
+        { "aria-label": translate("book.repeat") },
         ...REPEATS.filter((each) => !(isWeekend && each[0] === "d")).map((each) =>
           el("option", { value: each, selected: each === repeat, text: repeatText(each) }),
         ),
@@ -175,14 +177,15 @@ export class ActionBar {
       const { seat_id, starts_at, slots } = place;
       const whose = moving ? { booking_id: moving.id } : { user_id: forWhom?.value };
       if (cost) cost.node.hidden = go.disabled;
-      cost?.ask({ seat_id, starts_at, slots, ...whose }, again && again.value !== "1");
+      cost?.update({ seat_id, starts_at, slots, ...whose }, again && again.value !== "1");
     };
     forWhom?.addEventListener("change", look);
     if (again) again.addEventListener("change", look);
     look();
     const hint =
-      !refusal && (isApproved(place, user()) ? say("book.approval") : place.here && say("book.sit-now-hint"));
-    const has = besides && say("book.besides", { what: this.what(besides, true) });
+      !refusal &&
+      (isApproved(place, user()) ? translate("book.approval") : place.here && translate("book.sit-now-hint"));
+    const has = besides && translate("book.besides", { what: this.what(besides, true) });
     this.show(
       "choice",
       this.title(this.what(place), this.when(place)),
@@ -202,8 +205,8 @@ export class ActionBar {
           this.button("book.move-here", () => busy(null, () => actions.moveHere(besides)), ""),
         ),
     );
-    this.tell(
-      [say("book.chosen", { what: this.what(place) }), reason?.textContent, hint, has]
+    this.showMessage(
+      [translate("book.chosen", { what: this.what(place) }), reason?.textContent, hint, has]
         .filter(Boolean)
         .join(". "),
     );
@@ -211,23 +214,23 @@ export class ActionBar {
 
   /** It is on its way. `late`: nobody has answered yet. */
   pending(place, late) {
-    const text = say(!navigator.onLine ? "book.offline" : late ? "book.late" : "book.pending");
+    const text = translate(!navigator.onLine ? "book.offline" : late ? "book.late" : "book.pending");
     this.show(
       "pending",
       this.title(this.what(place), text),
       el("span", { class: "book-spin", "aria-hidden": "true" }),
     );
-    this.tell(text);
+    this.showMessage(text);
   }
 
   /** No node could say what became of it. */
   unknown(place, again) {
     this.show(
       "unknown",
-      this.title(say("book.unknown"), this.what(place)),
+      this.title(translate("book.unknown"), this.what(place)),
       this.button("book.again", again, "main"),
     );
-    this.tell(say("book.unknown"));
+    this.showMessage(translate("book.unknown"));
   }
 
   /**
@@ -245,7 +248,7 @@ export class ActionBar {
     const what = filters.describe(space);
     this.show(
       "taken",
-      this.title(text, alternatives.length ? say("book.near") : say("book.none-near")),
+      this.title(text, alternatives.length ? translate("book.near") : translate("book.none-near")),
       alternatives.length && this.options(alternatives),
       el(
         "div",
@@ -258,14 +261,14 @@ export class ActionBar {
               "book.wait-any",
               () => wait(null),
               "quiet",
-              what ? { text: say("book.wait-with", { what }) } : {},
+              what ? { text: translate("book.wait-with", { what }) } : {},
             ),
         ],
         place.seat_id && this.week(place),
       ),
       this.shut("book.close"),
     );
-    this.tell(text);
+    this.showMessage(text);
     this.read();
   }
 }

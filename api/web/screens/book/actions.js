@@ -3,7 +3,7 @@
 // One request is under way at a time (`sending`); its cells are "booking" until the cluster has answered. Events
 // may report the commit before the answer does, which changes nothing: it is committed either way.
 
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { late } from "../../lib/others.js";
 import { Dismissed, needLogIn, user } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
@@ -65,14 +65,14 @@ export class BookingActions {
     }
     const seat = day.rows[row].seat.label;
     const groups = day.whose(row)?.groups.map((each) => each.name);
-    const text = say(`book.is-${state}`, { seat, groups: groups?.join(", ") });
+    const text = translate(`book.is-${state}`, { seat, groups: groups?.join(", ") });
     bar.taken(text, day.place(row, first, last), placesNear(day, row, first, last));
   }
 
   /** Somebody else has booked what was selected. */
   lost({ row, first, last }) {
     const { bar, day } = this.screen;
-    const text = say("book.taken", { seat: day.rows[row].seat.label });
+    const text = translate("book.taken", { seat: day.rows[row].seat.label });
     bar.taken(text, day.place(row, first, last), placesNear(day, row, first, last));
   }
 
@@ -158,7 +158,7 @@ export class BookingActions {
     this.sending = null;
     if (screen.gone) return; // the view that is shown now asks with the same key
     screen.stage.showSending(null);
-    if (!problem) member.showAnswer(screen, answer, moving, place.here);
+    if (!problem) member.showResponse(screen, answer, moving, place.here);
     else if (!requests.isOpen(problem) && member) await member.showRefusal(screen, place, problem);
     else screen.bar.unknown(place, () => this.carryOut());
   }

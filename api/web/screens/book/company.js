@@ -1,8 +1,8 @@
 // "Who's in": the colleagues who have a desk on the day that is shown, and who let the user see it.
 
-import { ask, Problem } from "../../lib/api.js";
+import { apiRequest, Problem } from "../../lib/api.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
@@ -25,7 +25,7 @@ export class Company {
     this.node = el(
       "section",
       { class: "book-company", hidden: true },
-      el("h2", { text: say("book.company") }),
+      el("h2", { text: translate("book.company") }),
       this.list,
       this.more,
     );
@@ -67,7 +67,9 @@ export class Company {
     const count = people.length - shown.length;
     clear(this.more);
     if (count)
-      this.more.append(el("button", { type: "button", text: say("mine.more", { count }), on: { click } }));
+      this.more.append(
+        el("button", { type: "button", text: translate("mine.more", { count }), on: { click } }),
+      );
   }
 
   row(person) {
@@ -91,8 +93,10 @@ export class Company {
         el("b", { text: name }),
         el("small", { class: "quiet", text: `${seat} · ${hoursName(person.starts_at, person.ends_at)}` }),
       ),
-      this.hoursLeft(person) && button(say("book.sit-near"), () => this.sitNear(person)),
-      button(say(person.followed ? "book.unfollow" : "book.follow"), () => this.toggleFollowing(person)),
+      this.hoursLeft(person) && button(translate("book.sit-near"), () => this.sitNear(person)),
+      button(translate(person.followed ? "book.unfollow" : "book.follow"), () =>
+        this.toggleFollowing(person),
+      ),
     );
   }
 
@@ -113,19 +117,23 @@ export class Company {
   /** Be notified when a colleague books, or no longer. */
   async toggleFollowing(person) {
     const rest = (await readFollowed()).filter((each) => each !== person.login);
-    await ask("PUT", COLLEAGUES, { body: { logins: person.followed ? rest : [...rest, person.login] } });
-    toast(say(person.followed ? "book.unfollowed" : "book.followed", { who: nameOf(person) }));
+    await apiRequest("PUT", COLLEAGUES, {
+      body: { logins: person.followed ? rest : [...rest, person.login] },
+    });
+    toast(translate(person.followed ? "book.unfollowed" : "book.followed", { who: nameOf(person) }));
     this.read(0);
   }
 }
 
-const readFollowed = async () => (await ask("GET", COLLEAGUES)).body.colleagues.map((each) => each.login);
+const readFollowed = async () =>
+  (await apiRequest("GET", COLLEAGUES)).body.colleagues.map((each) => each.login);
 
 /** [{login, seat_id, starts_at, ends_at, followed}]; empty if it cannot be read, as from an older node. */
 async function readPeople(spaceId, date) {
   try {
-    const { items } = (await ask("GET", `/api/v1/spaces/${encodeURIComponent(spaceId)}/people?date=${date}`))
-      .body;
+    const { items } = (
+      await apiRequest("GET", `/api/v1/spaces/${encodeURIComponent(spaceId)}/people?date=${date}`)
+    ).body;
     const followed = items.length ? await readFollowed() : [];
     return items.map((each) => ({ ...each, followed: followed.includes(each.login) }));
   } catch (problem) {

@@ -2,7 +2,7 @@
 // thumbs and screen readers know them.
 
 import { clear, el, find, icon, inSteps } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { clock, dateOf, daysAfter, foreignZone, inWords, localText, today } from "../../lib/time.js";
 import { hoursOn } from "./day.js";
 
@@ -35,7 +35,7 @@ export class DatePicker {
     this.wasScrolled = false;
     this.spaces = el("select", {
       class: "book-space",
-      "aria-label": say("book.space"),
+      "aria-label": translate("book.space"),
       on: { change: ({ target }) => visit(target.value, null) },
     });
     this.zone = el("p", { class: "quiet book-zone" });
@@ -43,11 +43,11 @@ export class DatePicker {
     this.strip = el("div", {
       class: "book-dates",
       role: "radiogroup",
-      "aria-label": say("book.date"),
+      "aria-label": translate("book.date"),
       on: { change: ({ target }) => visit(this.spaces.value, target.value) },
     });
     this.picker = el("input", {
-      "aria-label": say("book.other-date"),
+      "aria-label": translate("book.other-date"),
       on: {
         change: ({ target }) => {
           if (target.value && target.validity.valid) visit(this.spaces.value, target.value);
@@ -85,7 +85,7 @@ export class DatePicker {
   draw(spaces, space, date, user, slot) {
     const instant = slot?.starts_at ?? localText(Date.parse(`${date}T12:00Z`), space.timezone);
     const zone = foreignZone(space.timezone, instant);
-    this.zone.textContent = zone && say("book.zone", { zone });
+    this.zone.textContent = zone && translate("book.zone", { zone });
     // A date is drawn before its day has come, and again with it.
     const state = `${space.id} ${date} ${today(space.timezone)} ${user?.role}`;
     if (spaces === this.listed && state === this.state) return;
@@ -118,12 +118,12 @@ export class DatePicker {
 
   day(space, date, isToday, chosen) {
     const open = hoursOn(space, date);
-    const name = `${dayInWords(date)}${isToday ? `, ${say("book.today")}` : ""}${open ? "" : `, ${say("book.state.closed")}`}`;
+    const name = `${dayInWords(date)}${isToday ? `, ${translate("book.today")}` : ""}${open ? "" : `, ${translate("book.state.closed")}`}`;
     return el(
       "label",
       { class: open ? "book-day" : "book-day shut", title: name },
       el("input", { type: "radio", name: "book-date", value: date, checked: chosen, "aria-label": name }),
-      el("small", { text: isToday ? say("book.today") : weekdayOf(date) }),
+      el("small", { text: isToday ? translate("book.today") : weekdayOf(date) }),
       el("b", { text: String(Number(date.slice(8))) }),
       el("small", { text: monthOf(date) }),
     );

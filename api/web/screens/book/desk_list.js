@@ -2,7 +2,7 @@
 // accessible counterpart of the floor plan.
 
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hoursName } from "../../lib/time.js";
 import { featuresOf } from "./labels.js";
 
@@ -25,7 +25,7 @@ export class DeskList {
       this.pressed = row;
       press(row, detail === 0);
     };
-    this.node = el("div", { class: "book-list", role: "group", "aria-label": say("book.seats") });
+    this.node = el("div", { class: "book-list", role: "group", "aria-label": translate("book.seats") });
   }
 
   render(day) {
@@ -100,12 +100,12 @@ export class DeskList {
   status(row, state) {
     const { day } = this;
     const { first, last } = this.hours;
-    const word = say(`book.state.${state}`);
+    const word = translate(`book.state.${state}`);
     if (["mine", "free", "blocked"].includes(state)) return word;
-    if (day.waiting.has(`${row}.${first}`)) return say("book.waiting");
+    if (day.waiting.has(`${row}.${first}`)) return translate("book.waiting");
     const gap = day.longestGap(row, first, last);
     if (gap)
-      return `${say("book.state.free")} ${hoursName(day.slots[gap.first].starts_at, day.slots[gap.last].ends_at)}`;
+      return `${translate("book.state.free")} ${hoursName(day.slots[gap.first].starts_at, day.slots[gap.last].ends_at)}`;
     return [word, day.people.get(`${row}.${first}`)].filter(Boolean).join(" · ");
   }
 

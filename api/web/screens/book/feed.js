@@ -4,9 +4,9 @@
 // the last answer are in it already, and those that arrive during a read wait for it: slots never go back in
 // time.
 
-import { ask, onConnection } from "../../lib/api.js";
+import { apiRequest, onConnection } from "../../lib/api.js";
 import { follow, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { late } from "../../lib/others.js";
 import { note } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
@@ -126,7 +126,7 @@ export class DayFeed {
     const isOwn = me && data.user_id === me;
     // Good news, even when the day shows it already.
     if (type === "deskraft.waitlist.promoted" && isOwn)
-      toast(say("book.promoted", { what: screen.what(data) }));
+      toast(translate("book.promoted", { what: screen.what(data) }));
     if (Number(event.id.split(".")[0]) <= screen.day.index) return;
     if (/^deskraft\.(space|assignment|seat\.(?!state))/.test(type)) {
       if (data.space_id === screen.space.id) this.reload(DEBOUNCE_MS, "space", () => this.loadSpace());
@@ -190,7 +190,8 @@ export class DayFeed {
 
 /** The day of a space, with the early hours of the next one where it is open through the night. */
 async function readDay(space, date) {
-  const read = (day) => ask("GET", `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=${day}`);
+  const read = (day) =>
+    apiRequest("GET", `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=${day}`);
   const [answer, night] = await Promise.all([
     read(date),
     opensThrough(space, date) ? read(daysAfter(date, 1)) : null,

@@ -1,7 +1,7 @@
 // Which desks to show: by name, zone, attributes and the custom fields of the space.
 
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { conditionText, fieldsOf, fits } from "../../lib/spaces.js";
 
 const SEARCH_FROM = 20; // with more desks than this there is a search field
@@ -15,14 +15,14 @@ export class Filters {
     this.node = el("div", {
       class: "book-filters",
       role: "group",
-      "aria-label": say("book.filter"),
+      "aria-label": translate("book.filter"),
       on: { change: ({ target }) => this.toggle(target) },
     });
     this.search = el("input", {
       type: "search",
       class: "book-search",
-      "aria-label": say("book.search"),
-      placeholder: say("book.search"),
+      "aria-label": translate("book.search"),
+      placeholder: translate("book.search"),
       on: { input: onChange },
     });
   }
@@ -60,7 +60,7 @@ export class Filters {
   describe(space) {
     const { attributes, fields } = this.having();
     return [
-      ...attributes.map((each) => say(`book.has.${each}`)),
+      ...attributes.map((each) => translate(`book.has.${each}`)),
       ...fields.map((each) => conditionText(space, each)),
     ].join(", ");
   }
@@ -71,7 +71,7 @@ export class Filters {
     const has = new Set(space.seats.flatMap((seat) => seat.attributes));
     const offered = ["monitor", "window", "quiet", "accessible"]
       .filter((each) => has.has(each))
-      .map((each) => [each, say(`book.has.${each}`)]);
+      .map((each) => [each, translate(`book.has.${each}`)]);
     if (space.zones.length > 1) offered.push(...space.zones.map((zone) => [`zone:${zone}`, zone]));
     const asked = conditionsOf(space);
     offered.push(...asked.filter((each) => each.length === 1).flat());
@@ -91,7 +91,7 @@ export class Filters {
         el(
           "select",
           { "aria-label": name },
-          el("option", { value: "", text: say("book.has-any", { name }) }),
+          el("option", { value: "", text: translate("book.has-any", { name }) }),
           ...options.map(([value, text]) => el("option", { value, text, selected: this.wanted.has(value) })),
         ),
       ),

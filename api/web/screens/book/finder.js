@@ -1,7 +1,7 @@
 // Desks that are chosen for the user: "Find me a desk" and the usual desk.
 
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dayName, hoursName } from "../../lib/time.js";
@@ -37,7 +37,7 @@ export class Finder {
     }
     const elsewhere = (await this.suggestions(first, last)).filter((each) => each.space_id !== day.space.id);
     selection.release();
-    bar.taken(say("book.none"), { ...day.place(0, first, last), seat_id: null }, [
+    bar.taken(translate("book.none"), { ...day.place(0, first, last), seat_id: null }, [
       ...this.otherTimes(first, last),
       ...elsewhere.slice(0, MAX_OFFERS),
     ]);
@@ -77,7 +77,7 @@ export class Finder {
     if (!usual) return;
     const { booking, date } = usual;
     const when = `${dayName(date, "weekday")}, ${hoursName(booking.starts_at, booking.ends_at)}`;
-    const text = say("book.usual", { seat: labelOf(day.space.id, booking.seat_id), when });
+    const text = translate("book.usual", { seat: labelOf(day.space.id, booking.seat_id), when });
     const click = () => busy(null, async () => (await memberParts()).takeUsual(this.screen, usual));
     node.append(el("button", { type: "button", text, on: { click } }));
   }

@@ -5,7 +5,7 @@
 // with arrows selects.
 
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { isLow } from "./desk_list.js";
 import { featuresOf } from "./labels.js";
@@ -40,7 +40,7 @@ export class Grid {
     this.table = el("div", {
       class: "book-grid",
       role: "grid",
-      "aria-label": say("book.grid"),
+      "aria-label": translate("book.grid"),
       "aria-multiselectable": "true",
     });
     this.node = el("div", { class: "book-table", tabindex: "-1" }, this.table);
@@ -59,12 +59,12 @@ export class Grid {
   render(day) {
     this.day = day;
     this.first = day.ahead; // earlier columns are past, and are not drawn
-    this.words = Object.fromEntries(STATES.map((state) => [state, say(`book.state.${state}`)]));
+    this.words = Object.fromEntries(STATES.map((state) => [state, translate(`book.state.${state}`)]));
     this.chosen = this.anchor = null;
     this.rows = new Map();
     this.shown = [];
     this.current = [-1, this.first];
-    this.names = day.slots.map(({ name }, at) => (at === day.running ? say("book.now") : name));
+    this.names = day.slots.map(({ name }, at) => (at === day.running ? translate("book.now") : name));
     const names = this.names.slice(this.first);
     const isMinor = (name) => names.length > DENSE_FROM && /:(?!00)/.test(name);
     this.table.dataset.day = `${day.space.id} ${day.date}`;
@@ -72,7 +72,7 @@ export class Grid {
     this.head = el(
       "div",
       { role: "row", class: "book-hours" },
-      el("span", { role: "columnheader", text: say("book.seat") }),
+      el("span", { role: "columnheader", text: translate("book.seat") }),
       names.map((text) =>
         el("span", { role: "columnheader" }, el("span", { class: isMinor(text) ? "unseen" : null, text })),
       ),
@@ -93,10 +93,12 @@ export class Grid {
       el(
         "ul",
         { "aria-hidden": "true" },
-        states.map((state) => el("li", {}, el("i", { data: { key: state } }), say(`book.state.${state}`))),
+        states.map((state) =>
+          el("li", {}, el("i", { data: { key: state } }), translate(`book.state.${state}`)),
+        ),
       ),
-      el("p", { class: "fine", text: say("book.hint") }),
-      el("p", { class: "coarse", text: say("book.hint-touch") }),
+      el("p", { class: "fine", text: translate("book.hint") }),
+      el("p", { class: "coarse", text: translate("book.hint-touch") }),
     );
   }
 
@@ -160,7 +162,10 @@ export class Grid {
     const who = state === "taken" && day.people.get(`${row}.${column}`);
     const words = [day.rows[row].seat.label, this.names[column], this.words[state]];
     cell.dataset.state = state;
-    cell.setAttribute("aria-label", [...words, who, waits && say("book.waiting")].filter(Boolean).join(", "));
+    cell.setAttribute(
+      "aria-label",
+      [...words, who, waits && translate("book.waiting")].filter(Boolean).join(", "),
+    );
     if (who) cell.title = who;
     else cell.removeAttribute("title");
     cell.toggleAttribute("data-wait", waits);

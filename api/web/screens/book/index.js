@@ -13,7 +13,7 @@
 
 import { onConnection, Problem, pending } from "../../lib/api.js";
 import { clear, el, nextTask } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { late, others } from "../../lib/others.js";
 import { user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
@@ -64,14 +64,19 @@ class Screen {
         });
     });
     this.stage = new Stage(this);
-    this.said = el("p", { class: "unseen", role: "status" }); // for screen readers, by the bar
+    this.announcement = el("p", { class: "unseen", role: "status" }); // for screen readers, by the bar
     this.usual = el("div", { class: "book-usual", hidden: true });
     const find = () => this.withControls(() => busy(null, () => this.finder.find()));
     this.tools = el(
       "div",
       { class: "book-tools", hidden: true },
       this.timePicker.node,
-      el("button", { type: "button", class: "main book-find", text: say("book.any"), on: { click: find } }),
+      el("button", {
+        type: "button",
+        class: "main book-find",
+        text: translate("book.any"),
+        on: { click: find },
+      }),
       this.usual,
       el("div", { class: "book-chips" }, this.timePicker.parts, this.filters.node),
       this.stage.count,
@@ -82,7 +87,10 @@ class Screen {
   async start(parameters) {
     this.spaces = await this.readSpaces();
     if (!this.spaces.length) {
-      clear(this.container).append(el("h1", { text: say("book.title") }), empty(say("book.no-spaces")));
+      clear(this.container).append(
+        el("h1", { text: translate("book.title") }),
+        empty(translate("book.no-spaces")),
+      );
       return () => {};
     }
     if (user() || pending("book").waiting()) await others("controls");
@@ -154,14 +162,14 @@ class Screen {
     this.datePicker.head.append(this.stage.tabs);
     this.container.classList.add("book");
     clear(this.container).append(
-      el("h1", { class: "unseen", text: say("book.title") }),
+      el("h1", { class: "unseen", text: translate("book.title") }),
       this.datePicker.head,
       this.datePicker.days,
       this.tools,
       this.stage.notice,
       this.stage.nothing,
       this.stage.node,
-      this.said,
+      this.announcement,
     );
   }
 

@@ -1,7 +1,7 @@
 // What places and times are called on the booking screen. Events tell times in UTC; people read the clocks of
 // the space.
 
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { fieldTexts, labelOf, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, durationName, hoursName, localText, spanName } from "../../lib/time.js";
 import { refusalText } from "../../lib/ui.js";
@@ -15,7 +15,9 @@ const local = (instant, space) =>
  * short.
  */
 export function placeOf(space, date, place, short = false) {
-  const seat = place.seat_id ? labelOf(place.space_id || space.id, place.seat_id) : say("book.any-seat");
+  const seat = place.seat_id
+    ? labelOf(place.space_id || space.id, place.seat_id)
+    : translate("book.any-seat");
   const isHere = !place.space_id || place.space_id === space.id;
   const name = isHere ? seat : `${seat}, ${spaceOf(place.space_id)?.name || place.space_id}`;
   const [from, to] = [place.starts_at, place.ends_at].map((each) => local(each, space));
@@ -35,14 +37,14 @@ export function whenOf(space, { starts_at: from, ends_at: to }, dayOnly = false)
 export const reasonOf = (refusal) =>
   refusal.code
     ? refusalText(refusal.code, { ...refusal, next_start: null })
-    : say("book.at-most", { time: durationName(refusal.maxMinutes) });
+    : translate("book.at-most", { time: durationName(refusal.maxMinutes) });
 
 /** What a desk offers: "Hall · monitor · Screen: 27 in". */
 export const featuresOf = (space, seat) =>
   [
-    seat.capacity && say("book.room-for", { count: seat.capacity }),
+    seat.capacity && translate("book.room-for", { count: seat.capacity }),
     seat.zone,
-    ...seat.attributes.map((each) => say(`book.has.${each}`)),
+    ...seat.attributes.map((each) => translate(`book.has.${each}`)),
     ...fieldTexts(space, seat),
   ]
     .filter(Boolean)

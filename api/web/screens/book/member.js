@@ -4,7 +4,7 @@ import { costLine } from "../passes/cost.js";
 import { Company } from "./company.js";
 import { joinWaitlist, showMoving, showOwn, takeUsual } from "./own_booking.js";
 import { Preferences } from "./preferences.js";
-import { showAnswer, showRefusal } from "./results.js";
+import { showRefusal, showResponse } from "./results.js";
 import { applyTyped } from "./typed_request.js";
 
 /** Add "Who's in" and the member's preferences to a screen. It works without them, so nothing waits for it. */
@@ -18,4 +18,13 @@ async function attach(screen) {
   if (selection.cells && bar.mode === "choice" && !screen.gone) selection.choose(selection.cells);
 }
 
-export default { applyTyped, attach, joinWaitlist, showAnswer, showMoving, showOwn, showRefusal, takeUsual };
+export default {
+  applyTyped,
+  attach,
+  joinWaitlist,
+  showResponse,
+  showMoving,
+  showOwn,
+  showRefusal,
+  takeUsual,
+};

@@ -1,8 +1,8 @@
 // What a member does with their own bookings on the booking screen: repeat, move, cancel, undo, and join the waitlist.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { clock } from "../../lib/time.js";
 import { busy, refusalText, toast } from "../../lib/ui.js";
@@ -10,37 +10,37 @@ import { only, wish } from "./requests.js";
 
 /** POST an action to a booking, a series or a waitlist entry; resolves with the answer. */
 export const post = async (kind, id, action, body = {}) =>
-  (await ask("POST", `/api/v1/${kind}/${encodeURIComponent(id)}/${action}`, { body })).body;
+  (await apiRequest("POST", `/api/v1/${kind}/${encodeURIComponent(id)}/${action}`, { body })).body;
 
 /** "For Ada" when a booking or a waitlist entry is for someone whom the user represents; else undefined. */
 export const forOther = (screen, { user_id: id = "" }) => screen.preferences?.forOther(id);
 
 /** The user's own time that is no booking is their fixed desk. */
 function showFixed({ bar, day }, row) {
-  const [seat, text] = [day.rows[row].seat.label, say("assignments.yours")];
-  const link = el("a", { class: "button main", href: hash("mine"), text: say("assignments.giveAway") });
+  const [seat, text] = [day.rows[row].seat.label, translate("assignments.yours")];
+  const link = el("a", { class: "button main", href: hash("mine"), text: translate("assignments.giveAway") });
   bar.show("own", bar.title(seat, text), link, bar.shut("book.close"));
-  bar.tell(`${text}: ${seat}`);
+  bar.showMessage(`${text}: ${seat}`);
   bar.read();
 }
 
 export function showOwn(screen, booking, row) {
   if (!booking) return showFixed(screen, row);
   const { bar } = screen;
-  const whose = say(booking.status === "requested" ? "book.own-asked" : "book.own");
+  const whose = translate(booking.status === "requested" ? "book.own-asked" : "book.own");
   const isRunning = booking.status === "confirmed" && Date.parse(booking.starts_at) <= Date.now();
   bar.show(
     "own",
     bar.title(bar.what(booking), `${whose} · ${bar.when(booking)}`),
     isRunning
-      ? el("a", { class: "button main", href: hash("mine"), text: say("book.manage") })
+      ? el("a", { class: "button main", href: hash("mine"), text: translate("book.manage") })
       : [
           bar.button("book.move", () => startMove(screen, booking), ""),
           bar.button("book.cancel", () => busy(null, () => cancel(screen, booking, true)), "danger"),
         ],
     bar.shut("book.close"),
   );
-  bar.tell(`${whose}: ${bar.what(booking)}`);
+  bar.showMessage(`${whose}: ${bar.what(booking)}`);
   bar.read();
 }
 
@@ -49,7 +49,7 @@ export async function cancel(screen, booking, offerUndo) {
   const was = await post("bookings", booking.id, "cancel");
   screen.feed.remove(was);
   const undo = offerUndo ? () => screen.actions.take(was) : null;
-  toast(say("book.cancelled", { what: screen.what(was) }), { undo });
+  toast(translate("book.cancelled", { what: screen.what(was) }), { undo });
 }
 
 function startMove({ actions, bar, day, selection, stage }, booking) {
@@ -63,9 +63,9 @@ function startMove({ actions, bar, day, selection, stage }, booking) {
 
 /** A booking is being moved, and no place is selected yet. */
 export function showMoving(bar, booking) {
-  const text = say("book.where-to", { what: bar.what(booking) });
-  bar.show("moving", bar.title(text, say("book.where-to-hint")), bar.button("book.stay", bar.dismiss));
-  bar.tell(text);
+  const text = translate("book.where-to", { what: bar.what(booking) });
+  bar.show("moving", bar.title(text, translate("book.where-to-hint")), bar.button("book.stay", bar.dismiss));
+  bar.showMessage(text);
 }
 
 /** Select the desk and the hours of an earlier booking on another date. */
@@ -89,7 +89,7 @@ export async function moveBack(screen, now, before) {
   const back = await post("bookings", before.id, "move", place);
   screen.feed.put(now, "free");
   screen.feed.add(back);
-  toast(say("book.back", { what: screen.what(back) }));
+  toast(translate("book.back", { what: screen.what(back) }));
 }
 
 /**
@@ -98,14 +98,18 @@ export async function moveBack(screen, now, before) {
  */
 export async function joinWaitlist(screen, place, whom) {
   const body = { ...wish(place, whom), ...(place.seat_id ? {} : only(place.having)) };
-  const entry = (await ask("POST", "/api/v1/waitlist", { body })).body;
+  const entry = (await apiRequest("POST", "/api/v1/waitlist", { body })).body;
   const undo = () =>
     busy(null, async () => {
       await post("waitlist", entry.id, "leave");
-      toast(say("book.left"));
+      toast(translate("book.left"));
     });
   const [what, person] = [screen.what(entry), forOther(screen, body)];
-  const text = say(person ? "book.in-line-for" : "book.in-line", { what, person, ahead: entry.position - 1 });
+  const text = translate(person ? "book.in-line-for" : "book.in-line", {
+    what,
+    person,
+    ahead: entry.position - 1,
+  });
   if (entry.status !== "promoted") toast(text, { undo });
   if (screen.gone) return;
   screen.selection.release();

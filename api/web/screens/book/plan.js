@@ -5,7 +5,7 @@
 // drawing is hidden from those.
 
 import { el, findAll, svg } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { drawDesk, hasChair } from "../../lib/plan/desk.js";
 import { boundsOf, boxesOf, isPlaced, pictureBox, usualSide, withMargin } from "../../lib/plan/geometry.js";
 import { Viewport } from "../../lib/plan/viewport.js";
@@ -33,9 +33,9 @@ export class Plan {
     this.drawn = null; // what `draw` was last called with
     /** @type {Map<string, string>} */
     this.people = new Map(); // who has a cell, as in the grid
-    this.floors = el("div", { class: "book-floors", role: "group", "aria-label": say("book.floor") });
+    this.floors = el("div", { class: "book-floors", role: "group", "aria-label": translate("book.floor") });
     this.zones = el("ul", { class: "book-zones" });
-    this.view = new Viewport(say("plan.title"));
+    this.view = new Viewport(translate("plan.title"));
     this.view.drawing.setAttribute("aria-hidden", "true");
     this.node = el("div", { class: "book-plan" }, this.floors, this.zones, this.view.buttons, this.view.node);
     this.view.drawing.addEventListener("click", (/** @type {any} */ event) => {
@@ -84,7 +84,7 @@ export class Plan {
         el("button", {
           type: "button",
           class: "quiet",
-          text: floor || say("book.main-floor"),
+          text: floor || translate("book.main-floor"),
           data: { floor },
           on: { click: () => this.show(floor) },
         }),
@@ -210,7 +210,7 @@ export class Plan {
       desk.group.classList.toggle("named", Boolean(name));
       if (name && !chosen) desk.mark(name, name.split(" ")[0]);
       else desk.mark(chosen ? "✓" : (GLYPHS[state] ?? "–"));
-      const words = [say(`book.state.${state}`), name].filter(Boolean).join(", ");
+      const words = [translate(`book.state.${state}`), name].filter(Boolean).join(", ");
       desk.title.textContent = `${this.day.rows[row].seat.label}: ${words}`;
     }
     this.overview?.paint(looks);

@@ -1,9 +1,9 @@
 // What a member has set up for booking: favourite desks, and the people whom they may book for. Each adds a
 // control to the action bar.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
 
@@ -14,8 +14,8 @@ const isSameSeat = (one, other) => one.space_id === other.space_id && one.seat_i
 export class Preferences {
   static async read() {
     const [favourites, deputies] = await Promise.all([
-      ask("GET", FAVOURITES),
-      ask("GET", "/api/v1/me/deputies"),
+      apiRequest("GET", FAVOURITES),
+      apiRequest("GET", "/api/v1/me/deputies"),
     ]);
     return new Preferences(favourites.body.items, deputies.body.represents);
   }
@@ -30,8 +30,8 @@ export class Preferences {
     if (!this.represents.length) return null;
     return el(
       "select",
-      { "aria-label": say("book.for") },
-      el("option", { value: "", text: say("book.for-me") }),
+      { "aria-label": translate("book.for") },
+      el("option", { value: "", text: translate("book.for-me") }),
       this.represents.map(({ id }) =>
         el("option", { value: id, selected: id === chosen, text: this.forOther(id) }),
       ),
@@ -41,7 +41,7 @@ export class Preferences {
   /** "For Ada" if the user represents this person; else undefined. */
   forOther(id) {
     const person = this.represents.find((each) => each.id === id);
-    return person && say("book.for-other", { login: nameOf(person) });
+    return person && translate("book.for-other", { login: nameOf(person) });
   }
 
   /** The button that puts a desk first among the favourites, or takes it out. */
@@ -57,15 +57,15 @@ export class Preferences {
         space_id,
         seat_id,
       }));
-      await ask("PUT", FAVOURITES, { body: { seats } });
+      await apiRequest("PUT", FAVOURITES, { body: { seats } });
       this.favourites = seats;
       draw();
     };
     const button = el("button", {
       type: "button",
       class: "quiet only book-star",
-      "aria-label": say("book.favourite"),
-      title: say("book.favourite"),
+      "aria-label": translate("book.favourite"),
+      title: translate("book.favourite"),
       on: { click: () => busy(null, toggle) },
     });
     draw();

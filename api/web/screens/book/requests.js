@@ -4,7 +4,7 @@
 // `pending`): a second click, a reload of the page or a node that dies in the middle sends the same key
 // again. What became of a request that nobody answered is never guessed: it is asked again.
 
-import { ask, Problem, pending } from "../../lib/api.js";
+import { apiRequest, Problem, pending } from "../../lib/api.js";
 import { isLive } from "../../lib/spaces.js";
 
 // Between repetitions of a request without an answer; each of them is patient itself.
@@ -47,7 +47,7 @@ function repeatOf(rule) {
  * @param {{ repeat?: string, moving?: any, whom?: string }} options
  */
 export function choose(place, { repeat = "1", moving = null, whom = "" } = {}) {
-  if (!place) choice.forget();
+  if (!place) choice.clear();
   else if (moving)
     choice.prepare("POST", `/api/v1/bookings/${encodeURIComponent(moving.id)}/move`, {
       seat_id: place.seat_id,
@@ -122,7 +122,10 @@ export async function best({ starts_at: from, slots, here }, having, scope) {
     slots: String(slots),
     ...only(having), // lists become texts with commas between
   });
-  return (await ask("GET", `/api/v1/suggestions?${asked}`)).body.items.map((each) => ({ ...each, slots }));
+  return (await apiRequest("GET", `/api/v1/suggestions?${asked}`)).body.items.map((each) => ({
+    ...each,
+    slots,
+  }));
 }
 
 /**
@@ -131,8 +134,8 @@ export async function best({ starts_at: from, slots, here }, having, scope) {
 export async function mine(spaceId, from, to) {
   const asked = new URLSearchParams({ space_id: spaceId, from, to, limit: "200", role: "owner" });
   const [bookings, lines] = await Promise.all([
-    ask("GET", `/api/v1/bookings?${asked}`),
-    ask("GET", "/api/v1/waitlist"),
+    apiRequest("GET", `/api/v1/bookings?${asked}`),
+    apiRequest("GET", "/api/v1/waitlist"),
   ]);
   return {
     bookings: bookings.body.items.filter(isLive),

@@ -2,7 +2,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { el, icon } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { labelOf, policyOf, spaceOf } from "../../lib/spaces.js";
@@ -13,7 +13,7 @@ import { editMeeting, roomOf } from "../rooms/attendees.js";
 import { cancel, forOther, moveBack, post } from "./own_booking.js";
 
 /** `answer` is a booking or a series; `moved` the booking as it was, if it was moved. */
-export function showAnswer(screen, answer, moved, isHere) {
+export function showResponse(screen, answer, moved, isHere) {
   const { feed, selection } = screen;
   selection.release();
   if (answer.items) {
@@ -30,13 +30,16 @@ export function showAnswer(screen, answer, moved, isHere) {
 }
 
 function showConfirmation(bar, key, booking, isHere, undo) {
-  const text = say(key, { what: bar.what(booking) });
+  const text = translate(key, { what: bar.what(booking) });
   const space = spaceOf(booking.space_id)?.name ?? booking.space_id;
   const where = [forOther(bar.screen, booking), bar.when(booking), space].filter(Boolean).join(" · ");
   const isRequest = booking.status === "requested";
-  const deadline = booking.check_in_by && say("book.check-in-by", { time: clock(booking.check_in_by) });
-  const kept = booking.approved_place && say("mine.ifDeclined", { what: bar.what(booking.approved_place) });
-  const next = isRequest ? kept || say("book.asked-hint") : deadline || (isHere && say("mine.checkInDone"));
+  const deadline = booking.check_in_by && translate("book.check-in-by", { time: clock(booking.check_in_by) });
+  const kept =
+    booking.approved_place && translate("mine.ifDeclined", { what: bar.what(booking.approved_place) });
+  const next = isRequest
+    ? kept || translate("book.asked-hint")
+    : deadline || (isHere && translate("mine.checkInDone"));
   bar.show(
     "done",
     el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
@@ -44,11 +47,11 @@ function showConfirmation(bar, key, booking, isHere, undo) {
     roomOf(booking) && bar.button("rooms.attendees", () => busy(null, () => editMeeting(booking)), ""),
     toCalendar(booking, bar.what(booking)),
     mayCancel(booking) && bar.button("book.undo", undo),
-    el("a", { class: "button", href: hash("mine"), text: say("mine.title") }),
+    el("a", { class: "button", href: hash("mine"), text: translate("mine.title") }),
     bar.button("book.finish", bar.dismiss, "main"),
     next && el("p", { class: deadline && !isRequest ? "book-note warn" : "book-note", text: next }),
   );
-  bar.tell([text, where, next].filter(Boolean).join(". "));
+  bar.showMessage([text, where, next].filter(Boolean).join(". "));
 }
 
 /** Whether the cancellation cutoff still lets a booking be cancelled, as far as the page knows. */
@@ -60,7 +63,7 @@ function mayCancel(booking) {
 }
 
 function showSeries(bar, items, undo) {
-  const text = say("book.series", {
+  const text = translate("book.series", {
     booked: items.filter(({ booking }) => booking).length,
     count: items.length,
   });
@@ -69,7 +72,7 @@ function showSeries(bar, items, undo) {
       "li",
       { "data-state": booking ? "mine" : "taken" },
       el("span", {
-        text: `${booking ? "✓" : "×"} ${bar.when({ starts_at }, true)}: ${booking ? say("book.state.mine") : whyNot(refusal)}`,
+        text: `${booking ? "✓" : "×"} ${bar.when({ starts_at }, true)}: ${booking ? translate("book.state.mine") : violationText(refusal)}`,
       }),
       !booking && alternatives.length > 0 && bar.options(alternatives),
     ),
@@ -81,21 +84,21 @@ function showSeries(bar, items, undo) {
     undo && bar.button("book.undo-series", undo),
     bar.button("book.close", bar.dismiss, "main"),
   );
-  bar.tell(text);
+  bar.showMessage(text);
   bar.read();
 }
 
 /** Why one day of a series was not booked. Version 1 of the rules does not say what is left of a quota. */
-function whyNot(item) {
+function violationText(item) {
   const known = item.code.startsWith("too-much") ? item.next_start : item.limit || item.next_start;
-  return known ? refusalText(item.code, item) : say("book.state.taken");
+  return known ? refusalText(item.code, item) : translate("book.state.taken");
 }
 
 async function cancelSeries({ feed, selection }, id) {
   const { cancelled } = await post("series", id, "cancel");
   for (const booking of cancelled) feed.remove(booking);
   selection.dismiss();
-  toast(say("book.series-undone", { count: cancelled.length }));
+  toast(translate("book.series-undone", { count: cancelled.length }));
 }
 
 export async function showRefusal({ bar, feed, selection }, place, problem) {
@@ -105,7 +108,7 @@ export async function showRefusal({ bar, feed, selection }, place, problem) {
   if (alternatives) {
     const seat = labelOf(place.space_id, place.seat_id);
     bar.taken(
-      say(problem.code === "seat-taken" ? "book.taken" : "book.is-closed", { seat }),
+      translate(problem.code === "seat-taken" ? "book.taken" : "book.is-closed", { seat }),
       place,
       alternatives,
     );

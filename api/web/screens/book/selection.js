@@ -60,13 +60,13 @@ export class Selection {
   }
 
   /** The first of these cells that cannot be selected, or -1. */
-  obstacle({ row, first, last }) {
+  firstBlocked({ row, first, last }) {
     for (let column = first; column <= last; column += 1) if (!this.can(row, column)) return column;
     return -1;
   }
 
   isFree(cells) {
-    return this.obstacle(cells) < 0;
+    return this.firstBlocked(cells) < 0;
   }
 
   /** Select cells, or nothing. */
@@ -118,7 +118,7 @@ export class Selection {
   /** A desk of the plan or the list was pressed: select it for the hours that are set, or say why not. */
   pressSeat(row) {
     const cells = { row, ...this.hours };
-    const column = this.obstacle(cells);
+    const column = this.firstBlocked(cells);
     if (column < 0) this.choose(this.cells?.row === row ? null : cells);
     else {
       const own = this.screen.day.rows[row].states.indexOf("mine", cells.first);

@@ -4,7 +4,7 @@
 // Only what is visible is built, a page of desks at a time, and an update touches only what changed.
 
 import { clear, el, find, findAll, icon, inSteps, nextTask } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { late, others } from "../../lib/others.js";
 import { measure } from "../../lib/plan/desk.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
@@ -48,7 +48,7 @@ export class Stage {
     this.view = this.list;
     this.tabs = el(
       "div",
-      { class: "book-tabs", role: "group", "aria-label": say("book.layout"), hidden: true },
+      { class: "book-tabs", role: "group", "aria-label": translate("book.layout"), hidden: true },
       this.tab("plan", "map"),
       this.tab("grid", "list"),
     );
@@ -94,7 +94,7 @@ export class Stage {
         if (this.plan.width || PHONE.matches)
           for (const row of [...day.rows.keys()].slice(0, LIST_PAGE)) this.list.build(row);
       },
-      () => say("book.free-of", { count: 0 }),
+      () => translate("book.free-of", { count: 0 }),
     );
   }
 
@@ -148,7 +148,10 @@ export class Stage {
   }
 
   drawTabs(hasPlan, layout) {
-    const names = { plan: say("book.plan"), grid: say(PHONE.matches ? "book.list" : "book.timeline") };
+    const names = {
+      plan: translate("book.plan"),
+      grid: translate(PHONE.matches ? "book.list" : "book.timeline"),
+    };
     this.tabs.hidden = !hasPlan;
     for (const tab of findAll(this.tabs, "button")) {
       tab.setAttribute("aria-pressed", String(tab.dataset.layout === layout));
@@ -178,17 +181,17 @@ export class Stage {
     if (isKept && !rows.includes(cells.row)) rows.unshift(cells.row);
     this.view.show(rows, hours);
     this.more.hidden = rows.length >= this.matching.length;
-    setText(this.more, say("book.more-seats", { count: this.matching.length - rows.length }));
+    setText(this.more, translate("book.more-seats", { count: this.matching.length - rows.length }));
     if (cells && !isKept) selection.choose(null);
     else this.update();
   }
 
   whyNothing() {
     const { day, selection } = this.screen;
-    if (selection.hours) return empty(say("book.no-seats"));
+    if (selection.hours) return empty(translate("book.no-seats"));
     const click = () => this.screen.visit(day.space.id, daysAfter(day.date, 1));
-    const next = el("button", { type: "button", text: say("book.next-day"), on: { click } });
-    return empty(say(day.slots.length ? "book.day-over" : "book.shut"), next);
+    const next = el("button", { type: "button", text: translate("book.next-day"), on: { click } });
+    return empty(translate(day.slots.length ? "book.day-over" : "book.shut"), next);
   }
 
   showMore() {
@@ -209,7 +212,7 @@ export class Stage {
     setText(this.notice, this.noticeText());
     const desks = this.matching.filter((row) => day.rows[row].seat.kind !== "room");
     const free = desks.filter((row) => day.isVacant(row, hours.first, hours.last)).length;
-    setText(this.count, desks.length ? say("book.free-of", { free, count: desks.length }) : "");
+    setText(this.count, desks.length ? translate("book.free-of", { free, count: desks.length }) : "");
     if (this.map.hidden) return;
     const matching = new Set(this.matching);
     this.plan.draw(hours, cells?.row ?? null, (row) => matching.has(row));
@@ -223,7 +226,7 @@ export class Stage {
     if (!refusal) return "";
     const [own] = feed.ownDuring(first, last);
     const isSeated = own && refusal.code === "seated-elsewhere";
-    return isSeated ? say("book.besides", { what: this.screen.what(own, true) }) : reasonOf(refusal);
+    return isSeated ? translate("book.besides", { what: this.screen.what(own, true) }) : reasonOf(refusal);
   }
 
   /** Redraw cells, each [row, column]; `lit` draws attention to them. */

@@ -1,7 +1,7 @@
 // The hours to book: two native lists, and a button for each named part of the day.
 
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { clock, dateOf } from "../../lib/time.js";
 
 export class TimePicker {
@@ -17,11 +17,11 @@ export class TimePicker {
       // A start after the end keeps the length.
       set(from, to >= from ? to : Math.min(from + last - first, day.slots.length - 1));
     };
-    this.from = el("select", { "aria-label": say("book.from"), on: { change } });
-    this.to = el("select", { "aria-label": say("book.to"), on: { change } });
+    this.from = el("select", { "aria-label": translate("book.from"), on: { change } });
+    this.to = el("select", { "aria-label": translate("book.to"), on: { change } });
     const dash = el("span", { "aria-hidden": "true", text: "–" });
     this.node = el("span", { class: "book-time" }, this.from, dash, this.to);
-    this.parts = el("span", { class: "book-parts", role: "group", "aria-label": say("book.parts") });
+    this.parts = el("span", { class: "book-parts", role: "group", "aria-label": translate("book.parts") });
   }
 
   /** Show the selected hours among those that are left of the day; a booking has `longest` slots at most. */
@@ -33,7 +33,7 @@ export class TimePicker {
     const ahead = [...day.slots.keys()].slice(day.ahead);
     if (before.day !== day) {
       this.from.replaceChildren(
-        ...ahead.map((at) => option(at, at === day.running ? say("book.now") : day.slots[at].name)),
+        ...ahead.map((at) => option(at, at === day.running ? translate("book.now") : day.slots[at].name)),
       );
       this.parts.replaceChildren(
         ...this.drawn.parts.map((part) =>
@@ -63,7 +63,7 @@ export class TimePicker {
 /** The whole day, then the parts that the space names, as far as one booking can cover them: [{name, first, last}]. */
 function partsOf(day, longest) {
   const whole = {
-    name: say(day.ahead > 0 ? "book.rest-of-day" : "book.whole-day"),
+    name: translate(day.ahead > 0 ? "book.rest-of-day" : "book.whole-day"),
     starts: "00:00",
     ends: "24:00",
   };

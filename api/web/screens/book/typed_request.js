@@ -1,7 +1,7 @@
 // Enter in the search field: "a1 tomorrow 9-17" goes to that day, sets the hours and selects the desk. The action bar then
 // repeats what was understood, and nothing is booked until it is confirmed. The forms are those of the command line.
 
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { clock, daysAfter, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { clockOf } from "../admin/forms.js";
@@ -92,13 +92,13 @@ export async function applyTyped(screen) {
   const { filters, selection } = screen;
   const { space, seat, date, clocks, unknown } = parse(filters.search.value, screen.spaces, screen.space);
   if (unknown) {
-    toast(say("book.typed-unknown", { word: unknown }), { kind: "bad" });
+    toast(translate("book.typed-unknown", { word: unknown }), { kind: "bad" });
     return;
   }
   if (date || space.id !== screen.space.id) await screen.visit(space.id, date);
   const hours = clocks ? hoursOf(screen.day, clocks) : selection.hours;
   if (!hours || hours.last - hours.first >= selection.longest()) {
-    toast(say("book.typed-hours"), { kind: "bad" });
+    toast(translate("book.typed-hours"), { kind: "bad" });
     return;
   }
   filters.search.value = "";

@@ -72,7 +72,7 @@ export function ring(name) {
     nodes.append(...[...drawn.nodes.values()].map((each) => each.node));
   }
 
-  function update(members, linked, roleName, told) {
+  function update(members, linked, roleName, details) {
     const ids = members.map((each) => each.id).join(" ");
     if (ids !== drawn.ids) arrange(members);
     drawn.ids = ids;
@@ -87,7 +87,7 @@ export function ring(name) {
       const broken = !heard(one) || !heard(other) || linked(one, other) === false;
       line.dataset.link = broken ? "broken" : one === leads || other === leads ? "leads" : "idle";
     }
-    box.setAttribute("aria-label", told);
+    box.setAttribute("aria-label", details);
   }
 
   return { box, update };
@@ -123,22 +123,22 @@ export function sparkline(title, length) {
     const x = (at) =>
       LINE_WIDTH - MARGIN - ((values.length - 1 - at) * (LINE_WIDTH - 2 * MARGIN)) / (length - 1);
     const y = (value) => LINE_HEIGHT - MARGIN - (value / top) * (LINE_HEIGHT - 2 * MARGIN);
-    const pieces = [];
+    const chunks = [];
     values.forEach((value, at) => {
       if (value === null) return;
-      if (at === 0 || values[at - 1] === null) pieces.push([]);
-      pieces.at(-1).push([x(at).toFixed(1), y(value).toFixed(1)]);
+      if (at === 0 || values[at - 1] === null) chunks.push([]);
+      chunks.at(-1).push([x(at).toFixed(1), y(value).toFixed(1)]);
     });
     line.setAttribute(
       "d",
-      pieces.map((piece) => `M${piece.map((each) => each.join(" ")).join("L")}`).join(""),
+      chunks.map((chunk) => `M${chunk.map((each) => each.join(" ")).join("L")}`).join(""),
     );
     area.setAttribute(
       "d",
-      pieces
+      chunks
         .map(
-          (piece) =>
-            `M${piece[0][0]} ${LINE_HEIGHT}L${piece.map((each) => each.join(" ")).join("L")}L${piece.at(-1)[0]} ${LINE_HEIGHT}Z`,
+          (chunk) =>
+            `M${chunk[0][0]} ${LINE_HEIGHT}L${chunk.map((each) => each.join(" ")).join("L")}L${chunk.at(-1)[0]} ${LINE_HEIGHT}Z`,
         )
         .join(""),
     );

@@ -2,13 +2,13 @@
 // happened, how busy each is. Anybody may look; administrators may hand leadership over and have a snapshot
 // written.
 //
-// While somebody looks, each member is asked every POLL_MS, past `ask`: here the silence of a member is news
+// While somebody looks, each member is asked every POLL_MS, past `apiRequest`: here the silence of a member is news
 // and no reason to ask another. A page that nobody sees asks nothing. Elements are made once and then told
 // what is so now, so that focus stays and changes are seen to happen.
 
 import { findMembers, origins } from "../../lib/api.js";
 import { clear, el, icon } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { token } from "../../lib/session.js";
 import { clock, localText, zoneName } from "../../lib/time.js";
 import { ring } from "./drawing.js";
@@ -42,11 +42,11 @@ async function read(base, path, signal) {
  * Ask all members once: {answers, bases, at, receipts, metrics, sightings} by their ids; null when nobody
  * answers.
  */
-async function askAll(signal) {
-  const told = await Promise.all(
+async function fetchStatuses(signal) {
+  const details = await Promise.all(
     origins().map(async (base) => [base, await read(base, "/api/v1/cluster", signal)]),
   );
-  const heard = told.filter(([, status]) => status !== null);
+  const heard = details.filter(([, status]) => status !== null);
   if (!heard.length) return null;
   const answers = Object.fromEntries(heard.map(([, status]) => [status.node_id, status]));
   const bases = Object.fromEntries(heard.map(([base, status]) => [status.node_id, base]));
@@ -64,11 +64,11 @@ async function askAll(signal) {
 
 function show(container) {
   const stopping = new AbortController();
-  const drawing = ring(say("cluster.loading"));
+  const drawing = ring(translate("cluster.loading"));
   const health = el(
     "div",
     { class: "health", role: "status" },
-    el("p", { class: "quiet", text: say("cluster.loading") }),
+    el("p", { class: "quiet", text: translate("cluster.loading") }),
   );
   const facts = el("dl", { class: "facts" });
   const all = readings();
@@ -76,20 +76,20 @@ function show(container) {
   const sightings = el("ol", { class: "sightings plain" });
   const sightingsHint = el("p", { class: "quiet" });
   const counted = new Map(); // by member: its last counters
-  let [configuration, said] = ["", ""];
+  let [configuration, message] = ["", ""];
 
   container.append(
-    el("h1", { text: say("cluster.title") }),
+    el("h1", { text: translate("cluster.title") }),
     el(
       "div",
       { class: "cluster-head" },
       el("div", { class: "card picture" }, drawing.box),
       el("div", { class: "card" }, health, facts, all.box),
     ),
-    el("h2", { text: say("cluster.members") }),
+    el("h2", { text: translate("cluster.members") }),
     cards.list,
-    el("p", { class: "quiet", text: say("cluster.loadHint") }),
-    el("h2", { text: say("cluster.seen") }),
+    el("p", { class: "quiet", text: translate("cluster.loadHint") }),
+    el("h2", { text: translate("cluster.seen") }),
     sightingsHint,
     sightings,
   );
@@ -106,8 +106,8 @@ function show(container) {
   }
 
   function drawHealth(state, title, text) {
-    if (said === title + text) return; // a screen reader says it once
-    said = title + text;
+    if (message === title + text) return; // a screen reader says it once
+    message = title + text;
     health.dataset.health = state;
     clear(health).append(
       el("p", {}, icon(state === "well" ? "check" : "warning"), el("strong", { text: title })),
@@ -116,22 +116,24 @@ function show(container) {
   }
 
   function drawFacts(now, agreed, at) {
-    const leader = now.leaderId ?? say("cluster.nobody");
-    const hint = agreed ? say(`cluster.${agreed}Hint`, { index: at }) : say("cluster.unknownHint");
-    const told = [
+    const leader = now.leaderId ?? translate("cluster.nobody");
+    const hint = agreed
+      ? translate(`cluster.${agreed}Hint`, { index: at })
+      : translate("cluster.unknownHint");
+    const details = [
       ["cluster.leaderTitle", leader],
       ["cluster.version", now.version],
-      ["cluster.page", document.documentElement.dataset.program || say("cluster.unknown")],
+      ["cluster.page", document.documentElement.dataset.program || translate("cluster.unknown")],
       ["cluster.term", now.term],
       ["cluster.commit", now.commit],
-      ["cluster.digests", say(`cluster.${agreed ?? "unknown"}`), hint, agreed],
+      ["cluster.digests", translate(`cluster.${agreed ?? "unknown"}`), hint, agreed],
     ];
     clear(facts).append(
-      ...told.map(([title, value, more, how]) =>
+      ...details.map(([title, value, more, how]) =>
         el(
           "div",
           {},
-          el("dt", { text: say(title) }),
+          el("dt", { text: translate(title) }),
           el(
             "dd",
             { class: "numbers", data: how ? { copies: how } : {} },
@@ -146,7 +148,7 @@ function show(container) {
   function drawSightings({ node_id: id, items }) {
     const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
     const local = (at) => localText(Date.parse(at), zone);
-    sightingsHint.textContent = say("cluster.seenHint", {
+    sightingsHint.textContent = translate("cluster.seenHint", {
       id,
       zone: zoneName(zone, local(new Date().toISOString())),
     });
@@ -160,40 +162,42 @@ function show(container) {
             datetime: each.at,
             text: `${clock(local(each.at))}:${local(each.at).slice(17, 19)}`,
           }),
-          el("span", { text: say(`cluster.saw.${each.kind}`, { id: each.member_id, term: each.term }) }),
+          el("span", {
+            text: translate(`cluster.saw.${each.kind}`, { id: each.member_id, term: each.term }),
+          }),
         ),
       ),
     );
   }
 
   async function look() {
-    const told = await askAll(stopping.signal);
-    if (told === null) {
-      drawHealth("down", say("cluster.down"), say("cluster.silentAll"));
+    const details = await fetchStatuses(stopping.signal);
+    if (details === null) {
+      drawHealth("down", translate("cluster.down"), translate("cluster.silentAll"));
       return;
     }
-    const now = picture(told.answers);
+    const now = picture(details.answers);
     if (configuration !== now.configuration) {
       // who belongs to it has changed
       configuration = now.configuration;
       await findMembers();
     }
-    const found = loads(told.metrics);
-    drawHealth(now.health, say(`cluster.${now.health}`), healthText(now));
-    drawFacts(now, agreement(Object.values(told.receipts)), told.at);
+    const found = loads(details.metrics);
+    drawHealth(now.health, translate(`cluster.${now.health}`), healthText(now));
+    drawFacts(now, agreement(Object.values(details.receipts)), details.at);
     all.note(whole(Object.values(found)));
     drawing.update(
       now.members,
-      (one, other) => linked(told.answers, one, other),
+      (one, other) => linked(details.answers, one, other),
       roleName,
-      say("cluster.picture", {
+      translate("cluster.picture", {
         members: now.members
-          .map((each) => say("cluster.pictureMember", { id: each.id, role: roleName(each) }))
+          .map((each) => translate("cluster.pictureMember", { id: each.id, role: roleName(each) }))
           .join(", "),
       }),
     );
-    cards.update(now, found, told.bases);
-    if (told.sightings) drawSightings(told.sightings);
+    cards.update(now, found, details.bases);
+    if (details.sightings) drawSightings(details.sightings);
   }
 
   keepLooking(look, stopping.signal).catch((error) => {
@@ -207,11 +211,13 @@ function healthText(now) {
     .filter((each) => !each.heard)
     .map((each) => each.id)
     .join(", ");
-  if (now.spare < 0) return say("cluster.downHint", { count: now.majority });
-  if (now.leaderId === null) return say("cluster.electing");
+  if (now.spare < 0) return translate("cluster.downHint", { count: now.majority });
+  if (now.leaderId === null) return translate("cluster.electing");
   if (who)
-    return now.spare ? say("cluster.wornHint", { who, count: now.spare }) : say("cluster.edgeHint", { who });
-  return now.spare ? say("cluster.wellHint", { count: now.spare }) : say("cluster.aloneHint");
+    return now.spare
+      ? translate("cluster.wornHint", { who, count: now.spare })
+      : translate("cluster.edgeHint", { who });
+  return now.spare ? translate("cluster.wellHint", { count: now.spare }) : translate("cluster.aloneHint");
 }
 
 /** Look again and again while the page is seen. */

@@ -1,21 +1,21 @@
 // A card for each member: what it is, how far behind, how busy; and for administrators what may be asked of
 // it.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
-import { language, say } from "../../lib/i18n.js";
+import { language, translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
 import { sparkline } from "./drawing.js";
 
 const READINGS = 60; // two minutes
 
-export const roleName = (member) => say(`cluster.${member.role}`);
+export const roleName = (member) => translate(`cluster.${member.role}`);
 
 /** What a member runs, and by which versions of the rules it can work. */
 const programName = ({ program, versions }) =>
-  program ? say("cluster.runs", { program, versions }) : say("cluster.unknown");
+  program ? translate("cluster.runs", { program, versions }) : translate("cluster.unknown");
 
 const rounded = (value, digits) =>
   new Intl.NumberFormat(language(), { maximumFractionDigits: digits }).format(value);
@@ -24,8 +24,8 @@ const rounded = (value, digits) =>
 export function readings() {
   /** @type {any[][]} */
   const [rates, times] = [[], []];
-  const rate = sparkline(say("cluster.perSecond"), READINGS);
-  const time = sparkline(say("cluster.latency"), READINGS);
+  const rate = sparkline(translate("cluster.perSecond"), READINGS);
+  const time = sparkline(translate("cluster.latency"), READINGS);
   const push = (values, value) => {
     values.push(value ?? null);
     if (values.length > READINGS) values.shift();
@@ -36,13 +36,13 @@ export function readings() {
     const [perSecond, milliseconds] = [rates.at(-1), times.at(-1)];
     rate.update(
       rates,
-      perSecond === null ? say("cluster.unknown") : rounded(perSecond, perSecond < 10 ? 1 : 0),
+      perSecond === null ? translate("cluster.unknown") : rounded(perSecond, perSecond < 10 ? 1 : 0),
     );
     time.update(
       times,
       milliseconds === null
-        ? say("cluster.unknown")
-        : say("cluster.milliseconds", { value: rounded(milliseconds, milliseconds < 10 ? 1 : 0) }),
+        ? translate("cluster.unknown")
+        : translate("cluster.milliseconds", { value: rounded(milliseconds, milliseconds < 10 ? 1 : 0) }),
     );
   }
   return { box: el("div", { class: "readings" }, rate.whole, time.whole), note };
@@ -89,28 +89,28 @@ function card(id) {
   const room = el(
     "p",
     { class: "lag", hidden: true },
-    el("span", { class: "quiet", text: say("cluster.disk") }),
+    el("span", { class: "quiet", text: translate("cluster.disk") }),
     disk,
   );
-  const unseen = el("p", { class: "quiet", text: say("cluster.notAsked"), hidden: true });
+  const unseen = el("p", { class: "quiet", text: translate("cluster.notAsked"), hidden: true });
   const load = readings();
   const transfer = el("button", {
     type: "button",
-    text: say("cluster.transfer"),
-    "aria-label": `${say("cluster.transfer")}: ${id}`,
+    text: translate("cluster.transfer"),
+    "aria-label": `${translate("cluster.transfer")}: ${id}`,
   });
   const snapshot = el("button", {
     type: "button",
-    text: say("cluster.snapshot"),
-    "aria-label": `${say("cluster.snapshot")}: ${id}`,
+    text: translate("cluster.snapshot"),
+    "aria-label": `${translate("cluster.snapshot")}: ${id}`,
   });
   const actions = el("div", { class: "actions", hidden: true }, transfer, snapshot);
   const box = el(
     "li",
     { class: "card", data: { member: id } },
     el("header", {}, el("h3", { text: id }), role, address),
-    el("p", { class: "lag" }, el("span", { class: "quiet", text: say("cluster.program") }), program),
-    el("p", { class: "lag" }, el("span", { class: "quiet", text: say("cluster.lag") }), lag),
+    el("p", { class: "lag" }, el("span", { class: "quiet", text: translate("cluster.program") }), program),
+    el("p", { class: "lag" }, el("span", { class: "quiet", text: translate("cluster.lag") }), lag),
     room,
     load.box,
     unseen,
@@ -121,28 +121,31 @@ function card(id) {
   transfer.addEventListener("click", () =>
     busy(transfer, async () => {
       if (
-        !(await confirmDialog(say("cluster.transferText", { id }), {
-          title: say("cluster.transferTitle", { id }),
-          confirm: say("cluster.transfer"),
+        !(await confirmDialog(translate("cluster.transferText", { id }), {
+          title: translate("cluster.transferTitle", { id }),
+          confirm: translate("cluster.transfer"),
         }))
       )
         return;
-      const { body } = await ask("POST", "/api/v1/cluster/transfer", { body: { to: id } });
-      toast(say("cluster.transferred", { id: body.leader_id }));
+      const { body } = await apiRequest("POST", "/api/v1/cluster/transfer", { body: { to: id } });
+      toast(translate("cluster.transferred", { id: body.leader_id }));
     }),
   );
   snapshot.addEventListener("click", () =>
     busy(snapshot, async () => {
       if (
-        !(await confirmDialog(say("cluster.snapshotText", { id }), {
-          title: say("cluster.snapshotTitle", { id }),
-          confirm: say("cluster.snapshot"),
+        !(await confirmDialog(translate("cluster.snapshotText", { id }), {
+          title: translate("cluster.snapshotTitle", { id }),
+          confirm: translate("cluster.snapshot"),
         }))
       )
         return;
       // Of this member and no other.
-      const { body } = await ask("POST", "/api/v1/cluster/snapshot", { body: {}, members: () => [base] });
-      toast(say("cluster.snapshotDone", { id: body.node_id, index: body.index }));
+      const { body } = await apiRequest("POST", "/api/v1/cluster/snapshot", {
+        body: {},
+        members: () => [base],
+      });
+      toast(translate("cluster.snapshotDone", { id: body.node_id, index: body.index }));
     }),
   );
 
@@ -155,14 +158,14 @@ function card(id) {
     program.textContent = programName(member);
     lag.textContent =
       member.lag === null
-        ? say("cluster.unknown")
+        ? translate("cluster.unknown")
         : member.lag === 0
-          ? say("cluster.lagNone")
-          : say("cluster.lagEntries", { count: member.lag });
+          ? translate("cluster.lagNone")
+          : translate("cluster.lagEntries", { count: member.lag });
     room.hidden = member.freeMib === null;
     disk.classList.toggle("bad", member.isFull);
     if (!room.hidden)
-      disk.textContent = say(member.isFull ? "cluster.diskLow" : "cluster.gib", {
+      disk.textContent = translate(member.isFull ? "cluster.diskLow" : "cluster.gib", {
         value: rounded(member.freeMib / 1024, 1),
       });
     unseen.hidden = !member.heard || member.answers;

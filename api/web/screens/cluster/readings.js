@@ -53,19 +53,19 @@ function quantile(before, now, count, share) {
  * by its id.
  */
 export function picture(answers) {
-  const told = Object.values(answers);
-  const newest = told.reduce((best, each) => (each.applied_index > best.applied_index ? each : best));
+  const statuses = Object.values(answers);
+  const newest = statuses.reduce((best, each) => (each.applied_index > best.applied_index ? each : best));
   const leader =
-    told.filter((each) => each.role === "leader").sort((one, other) => other.term - one.term)[0] ?? null;
-  const term = Math.max(...told.map((each) => each.term));
+    statuses.filter((each) => each.role === "leader").sort((one, other) => other.term - one.term)[0] ?? null;
+  const term = Math.max(...statuses.map((each) => each.term));
   const believed =
-    told
+    statuses
       .filter((each) => each.term === term)
       .map((each) => each.leader_id)
       .find((each) => each !== null) ?? null;
   const leaderId = leader && leader.term === term ? leader.node_id : believed;
-  const commit = Math.max(...told.map((each) => each.commit_index));
-  const members = newest.members.map((seat) => member(seat, answers, told, leader, leaderId, commit));
+  const commit = Math.max(...statuses.map((each) => each.commit_index));
+  const members = newest.members.map((seat) => member(seat, answers, statuses, leader, leaderId, commit));
   const voters = members.filter((each) => each.voter);
   const majority = Math.floor(voters.length / 2) + 1;
   const spare = voters.filter((each) => each.heard).length - majority; // how many more may fail
@@ -85,9 +85,9 @@ export function picture(answers) {
   };
 }
 
-function member(seat, answers, told, leader, leaderId, commit) {
+function member(seat, answers, statuses, leader, leaderId, commit) {
   const self = answers[seat.id] ?? null;
-  const seen = told.some((each) => each.members.some((other) => other.id === seat.id && other.reachable));
+  const seen = statuses.some((each) => each.members.some((other) => other.id === seat.id && other.reachable));
   const heard = self !== null || seen;
   const match =
     leader?.members.find((each) => each.id === seat.id)?.match_index ?? self?.applied_index ?? null;
@@ -120,8 +120,8 @@ function member(seat, answers, told, leader, leaderId, commit) {
 /** Whether two members hear each other, as far as either says; null when neither can be asked. */
 export function linked(answers, one, other) {
   const hears = (from, to) => answers[from]?.members.find((each) => each.id === to)?.reachable ?? null;
-  const said = [hears(one, other), hears(other, one)].filter((each) => each !== null);
-  return said.length ? said.every(Boolean) : null;
+  const heard = [hears(one, other), hears(other, one)].filter((each) => each !== null);
+  return heard.length ? heard.every(Boolean) : null;
 }
 
 /** "equal", "differ", or null when fewer than two could be compared. */

@@ -1,8 +1,8 @@
 // What staff does for others: the calls are those that people have for themselves.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { isLive, placeName, spaces } from "../../lib/spaces.js";
 import { problemText, toast } from "../../lib/ui.js";
@@ -11,7 +11,7 @@ import { slotsOf } from "../mine/labels.js";
 import { openMove } from "../mine/move.js";
 import { extend, hasSlotsLeft, leaveEarly } from "../mine/running.js";
 import { assignmentDeeds } from "./assignments.js";
-import { seriesAnswers } from "./plans.js";
+import { seriesDecisionButtons } from "./plans.js";
 
 const EARLY_MS = 15 * 60_000; // before the start, from when on one can check in: the state machine's own rule
 
@@ -61,7 +61,7 @@ export function deeds(view, item) {
   const answers = [
     { name: "approve", kind: "main", act: () => approve(view, item) },
     { name: "decline", kind: "danger", act: () => decline(view, item) },
-    ...seriesAnswers(view, item, nameOf(item)),
+    ...seriesDecisionButtons(view, item, nameOf(item)),
   ];
   const end = !begun ? "cancel" : item.checked_in ? "left" : "absent";
   const all = [
@@ -77,52 +77,52 @@ export function deeds(view, item) {
   ];
   return (item.status === "requested" ? answers : all)
     .filter((each) => typeof each === "object")
-    .map((each) => ({ ...each, text: say(`desk.do.${each.name}`) }));
+    .map((each) => ({ ...each, text: translate(`desk.do.${each.name}`) }));
 }
 
 /** Then the day is read anew, whether the cluster agreed or knew better. */
 export const done = (view, work) => work.finally(view.again);
 
-const checkIn = (view, item) => done(view, ask("POST", path(item, "/checkin"), { body: {} }));
+const checkIn = (view, item) => done(view, apiRequest("POST", path(item, "/checkin"), { body: {} }));
 
 /** Open one of the owner's own dialogs for a running booking. */
 async function whileRunning(view, item, open) {
-  const { body } = await ask("GET", path(item));
+  const { body } = await apiRequest("GET", path(item));
   await open({ reload: view.again }, body, null);
 }
 
 async function approve(view, item) {
-  await done(view, ask("POST", path(item, "/approve"), { body: {} }));
-  toast(say("desk.approved", { what: `${nameOf(item)}, ${placeName(item)}` }));
+  await done(view, apiRequest("POST", path(item, "/approve"), { body: {} }));
+  toast(translate("desk.approved", { what: `${nameOf(item)}, ${placeName(item)}` }));
 }
 
 async function decline(view, item) {
   const what = `${nameOf(item)}, ${placeName(item)}`;
   const reason = el("input", { name: "reason", maxlength: 200, autocomplete: "off", autofocus: true });
   const declined = await form({
-    title: say("desk.do.decline"),
-    content: [el("p", { text: what }), field(say("desk.why"), reason)],
-    send: say("desk.do.decline"),
+    title: translate("desk.do.decline"),
+    content: [el("p", { text: what }), field(translate("desk.why"), reason)],
+    send: translate("desk.do.decline"),
     danger: true,
-    work: () => ask("POST", path(item, "/decline"), { body: { reason: reason.value.trim() } }),
+    work: () => apiRequest("POST", path(item, "/decline"), { body: { reason: reason.value.trim() } }),
   });
   view.again();
-  if (declined) toast(say("desk.declined", { what }));
+  if (declined) toast(translate("desk.declined", { what }));
 }
 
 async function writeNote(view, item) {
   const note = el("input", { name: "note", maxlength: 200, autocomplete: "off", value: item.note || "" });
   await form({
     title: `${nameOf(item)}: ${placeName(item)}`,
-    content: [field(say("desk.note"), note)],
-    send: say("admin.save"),
-    work: () => ask("POST", path(item, "/note"), { body: { note: note.value.trim() } }),
+    content: [field(translate("desk.note"), note)],
+    send: translate("admin.save"),
+    work: () => apiRequest("POST", path(item, "/note"), { body: { note: note.value.trim() } }),
   });
   view.again();
 }
 
 async function move(view, item) {
-  openMove((await ask("GET", path(item))).body, view.again);
+  openMove((await apiRequest("GET", path(item))).body, view.again);
 }
 
 /** Its time has begun and stays; the seat may be broken. */
@@ -133,19 +133,19 @@ async function anotherSeat(view, item) {
     "",
   );
   const moved = await form({
-    title: say("mine.moveTitle"),
-    content: [el("p", { text: `${nameOf(item)}: ${placeName(item)}` }), field(say("mine.seat"), seat)],
-    send: say("mine.moveDo"),
-    work: async () => (await ask("POST", path(item, "/move"), { body: { seat_id: seat.value } })).body,
+    title: translate("mine.moveTitle"),
+    content: [el("p", { text: `${nameOf(item)}: ${placeName(item)}` }), field(translate("mine.seat"), seat)],
+    send: translate("mine.moveDo"),
+    work: async () => (await apiRequest("POST", path(item, "/move"), { body: { seat_id: seat.value } })).body,
   });
-  if (moved) toast(say("mine.moved", { what: placeName(moved) }));
+  if (moved) toast(translate("mine.moved", { what: placeName(moved) }));
   view.again();
 }
 
 /** Give the seat back. Undoing is a new booking of the same place for the same person. */
 async function giveUp(view, item, why) {
-  const body = why === "absent" ? { reason: say("desk.do.absent") } : {};
-  await done(view, ask("POST", path(item, "/cancel"), { body }));
+  const body = why === "absent" ? { reason: translate("desk.do.absent") } : {};
+  await done(view, apiRequest("POST", path(item, "/cancel"), { body }));
   const { space_id, seat_id, starts_at, note, user, guest } = item;
   const whom = user ? { user_id: user.id } : { guest };
   const again = { space_id, seat_id, starts_at, slots: slotsOf(item), note: note || "", ...whom };
@@ -157,14 +157,14 @@ async function giveUp(view, item, why) {
     const body = isLate
       ? { ...again, starts_at: rest[0].starts_at, slots: slotsOf({ ...item, starts_at: rest[0].starts_at }) }
       : again;
-    return done(view, ask("POST", "/api/v1/bookings", { body })).catch((problem) => {
+    return done(view, apiRequest("POST", "/api/v1/bookings", { body })).catch((problem) => {
       const isTaken = problem.code === "seat-taken";
-      toast(isTaken ? say("mine.goneMeanwhile", { what: placeName(item) }) : problemText(problem), {
+      toast(isTaken ? translate("mine.goneMeanwhile", { what: placeName(item) }) : problemText(problem), {
         kind: "bad",
       });
     });
   };
-  toast(say("mine.cancelled", { what: `${nameOf(item)}, ${placeName(item)}` }), {
-    actions: again.slots && (user || guest) ? [{ text: say("mine.takeBack"), act: takeBack }] : [],
+  toast(translate("mine.cancelled", { what: `${nameOf(item)}, ${placeName(item)}` }), {
+    actions: again.slots && (user || guest) ? [{ text: translate("mine.takeBack"), act: takeBack }] : [],
   });
 }

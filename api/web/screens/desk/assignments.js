@@ -1,9 +1,9 @@
 // The fixed desks of a space, for its staff: list, assign and end them.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, today } from "../../lib/time.js";
@@ -46,7 +46,7 @@ export async function openAssignments(view) {
       ),
     );
   async function draw() {
-    const { items } = (await ask("GET", pathOf({ space_id: view.space.id }))).body;
+    const { items } = (await apiRequest("GET", pathOf({ space_id: view.space.id }))).body;
     items.sort((one, other) => titleOf(one).localeCompare(titleOf(other), undefined, { numeric: true }));
     fill(
       body,
@@ -65,7 +65,7 @@ export function assignmentDeeds(view, item) {
     kind,
     text: words(name),
     act: async () => {
-      const { body } = await ask("GET", pathOf({ space_id: item.space_id, id: item.assignment_id }));
+      const { body } = await apiRequest("GET", pathOf({ space_id: item.space_id, id: item.assignment_id }));
       await work(body).finally(view.again);
     },
   });
@@ -93,12 +93,12 @@ async function assign({ space, date }) {
     title: words("assign"),
     content: [
       who.node,
-      field(say("mine.seat"), seat),
+      field(translate("mine.seat"), seat),
       el(
         "div",
         { class: "desk-pair" },
-        field(say("mine.awayFrom"), from),
-        field(say("mine.awayTo"), until, words("noEndHint")),
+        field(translate("mine.awayFrom"), from),
+        field(translate("mine.awayTo"), until, words("noEndHint")),
       ),
       el(
         "fieldset",
@@ -125,7 +125,8 @@ async function assign({ space, date }) {
 async function send(space, terms) {
   for (let consent = {}; consent; ) {
     try {
-      return (await ask("POST", pathOf({ space_id: space.id }), { body: { ...terms, ...consent } })).body;
+      return (await apiRequest("POST", pathOf({ space_id: space.id }), { body: { ...terms, ...consent } }))
+        .body;
     } catch (problem) {
       if (problem.code !== "affected-changed") throw problem;
       const { affected } = problem.body;
@@ -138,7 +139,7 @@ async function send(space, terms) {
 async function namesOf(space, bookings) {
   const dates = [...new Set(bookings.map((each) => dateOf(each.starts_at)))].slice(0, MAX_NAMED_DAYS);
   const path = `/api/v1/spaces/${encodeURIComponent(space.id)}/day`;
-  const days = await Promise.all(dates.map((date) => ask("GET", `${path}?date=${date}`)));
+  const days = await Promise.all(dates.map((date) => apiRequest("GET", `${path}?date=${date}`)));
   const items = days.flatMap((each) => each.body.items);
   return new Map(items.map(({ id, user, guest }) => [id, user ? nameOf(user) : guest?.name]));
 }
@@ -161,15 +162,16 @@ async function consentTo(space, { count, bookings, token }) {
     content: [
       el("p", { text: sentence }),
       el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, bookings.map(row)),
-      count > bookings.length && el("p", { text: say("admin.andMore", { count: count - bookings.length }) }),
+      count > bookings.length &&
+        el("p", { text: translate("admin.andMore", { count: count - bookings.length }) }),
       el(
         "fieldset",
         {},
-        el("legend", { text: say("admin.then") }),
-        check(say("admin.thenKeep"), keep),
-        check(say("admin.thenCancel", { count }), cancel),
+        el("legend", { text: translate("admin.then") }),
+        check(translate("admin.thenKeep"), keep),
+        check(translate("admin.thenCancel", { count }), cancel),
       ),
-      field(say("admin.reason"), why, say("admin.reasonHint")),
+      field(translate("admin.reason"), why, translate("admin.reasonHint")),
     ],
     send: words("assign"),
     work: async () => ({
@@ -190,13 +192,13 @@ async function end({ space }, assignment) {
   const what = titleOf(assignment);
   const ended = await form({
     title: words("end"),
-    content: [el("p", { text: what }), field(say("mine.awayTo"), until, words("endHint"))],
+    content: [el("p", { text: what }), field(translate("mine.awayTo"), until, words("endHint"))],
     send: words("end"),
     danger: true,
     work: () =>
       until.value
-        ? ask("PATCH", pathOf(assignment), { body: { until: until.value } })
-        : ask("DELETE", pathOf(assignment)),
+        ? apiRequest("PATCH", pathOf(assignment), { body: { until: until.value } })
+        : apiRequest("DELETE", pathOf(assignment)),
   });
   if (ended)
     toast(until.value ? words("endsOn", { what, date: dayName(until.value) }) : words("ended", { what }));

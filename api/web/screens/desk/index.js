@@ -4,12 +4,12 @@
 // Both show what the cluster last said; every event of the space reads it anew. A seat can be had here as soon
 // as nobody holds it, also in an hour that has begun: whoever gets it stands at the desk.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { chip, labelled, placeholder, trouble } from "../../lib/components.js";
 import { menu } from "../../lib/dialog.js";
 import { clear, el, find, icon } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { go, note } from "../../lib/route.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, nearMoment, today } from "../../lib/time.js";
@@ -55,7 +55,7 @@ async function show(container, parameters) {
   view.body = el("div", { class: "desk" }, placeholder(4));
   container.append(head(view), el("h2", {}), controls(view, all), view.body);
   if (!space) {
-    clear(view.body).append(empty(say("book.no-spaces")));
+    clear(view.body).append(empty(translate("book.no-spaces")));
     return undefined;
   }
   view.again = () => read(view);
@@ -86,11 +86,11 @@ function head(view) {
       "button",
       { type: "button", class: kind, on: { click: (event) => busy(event.currentTarget, work) } },
       icon(picture),
-      say(name),
+      translate(name),
     );
   const daily = [
     press("desk.plans.title", "quiet", "calendar", async () => view.day && openPlans(view)),
-    el("a", { class: "button quiet", href: "#/desk/passes" }, icon("list"), say("passes.title")),
+    el("a", { class: "button quiet", href: "#/desk/passes" }, icon("list"), translate("passes.title")),
     press("assignments.title", "quiet", "seat", async () => view.day && openAssignments(view)),
   ];
   const rare = [
@@ -99,14 +99,14 @@ function head(view) {
     press("door.setup", "quiet", "fit", async () => go("door/setup", { space: view.space?.id })),
   ];
   const isNarrow = innerWidth < WIDE_PIXELS;
-  const more = el("button", { type: "button", id: "desk-more", text: say("desk.more") });
+  const more = el("button", { type: "button", id: "desk-more", text: translate("desk.more") });
   const panel = el("div", { class: "panel card" }, el("div", { class: "links" }, isNarrow && daily, rare));
   // A dialog gives the focus back to what had it, and the menu is closed by then.
   panel.addEventListener("click", () => more.focus(), true);
   return el(
     "header",
     { class: "view-head desk-head" },
-    el("h1", { text: say("desk.title") }),
+    el("h1", { text: translate("desk.title") }),
     el(
       "div",
       { class: "acts" },
@@ -149,23 +149,23 @@ function controls(view, all) {
     { class: "row no-print desk-controls", on: { submit: (event) => event.preventDefault() } },
     all.length > 1 &&
       labelled(
-        say("book.space"),
+        translate("book.space"),
         choice(
           all.map((each) => [each.id, each.name]),
           view.space?.id,
           (id) => turnTo({ space: all.find((each) => each.id === id) }),
         ),
       ),
-    labelled(say("book.date"), date),
+    labelled(translate("book.date"), date),
     labelled(
-      say("book.layout"),
+      translate("book.layout"),
       choice(
-        LAYOUTS.map((each) => [each, say(`desk.as.${each}`)]),
+        LAYOUTS.map((each) => [each, translate(`desk.as.${each}`)]),
         view.layout,
         (layout) => turnTo({ layout }),
       ),
     ),
-    labelled(say("admin.search"), view.search),
+    labelled(translate("admin.search"), view.search),
   );
 }
 
@@ -183,9 +183,9 @@ async function read(view) {
   const path = `/api/v1/spaces/${encodeURIComponent(space.id)}`;
   try {
     const [page, desk, waiting] = await Promise.all([
-      ask("GET", `${path}/availability?date=${date}`),
-      ask("GET", `${path}/day?date=${date}`),
-      ask("GET", `${path}/requests`).catch(noneYet),
+      apiRequest("GET", `${path}/availability?date=${date}`),
+      apiRequest("GET", `${path}/day?date=${date}`),
+      apiRequest("GET", `${path}/requests`).catch(noneYet),
     ]);
     if (turn !== view.turn) return; // a later reading is on its way, or nobody looks any more
     view.day = new Day(space, page.body, page.index);
@@ -220,24 +220,24 @@ function draw(view) {
   );
   view.body.dataset.as = view.layout;
   clear(view.body).append(
-    ...toAnswer(view),
+    ...pendingRequests(view),
     el("p", {
       class: "quiet",
       role: "status",
-      text: say("desk.sum", { all: items.length, here: count("here"), late: count("late") }),
+      text: translate("desk.sum", { all: items.length, here: count("here"), late: count("late") }),
     }),
     ...(view.day.slots.length
       ? seatsAndHours(view)
-      : [el("p", { class: "desk-seats", text: say("book.shut") })]),
+      : [el("p", { class: "desk-seats", text: translate("book.shut") })]),
     shown.length
       ? el("ul", { class: "items" }, ...shown.map((each) => row(view, each)))
-      : el("p", { class: "items empty", text: say("desk.nobody") }),
+      : el("p", { class: "items empty", text: translate("desk.nobody") }),
   );
   if (held) find(view.body, `[data-name="${CSS.escape(held)}"]`)?.focus();
 }
 
 /** What waits for an answer in the space, on whatever day. */
-function toAnswer(view) {
+function pendingRequests(view) {
   const { requests } = view;
   if (!requests.length) return [];
   const rows = requests.map((each) => {
@@ -250,7 +250,7 @@ function toAnswer(view) {
     el(
       "section",
       { class: "card no-print", "aria-labelledby": "desk-requests" },
-      el("h3", { id: "desk-requests", text: say("desk.requests", { count: requests.length }) }),
+      el("h3", { id: "desk-requests", text: translate("desk.requests", { count: requests.length }) }),
       el("ul", { class: "items" }, rows),
     ),
   ];
@@ -281,13 +281,13 @@ function row(view, item, day = "") {
       "div",
       { class: "what" },
       el("strong", { text: nameOf(item) }),
-      item.guest && el("span", { class: "quiet", text: say("desk.guest") }),
+      item.guest && el("span", { class: "quiet", text: translate("desk.guest") }),
       item.note && el("span", { text: item.note }),
       item.lapses_at &&
-        el("span", { class: "quiet", text: say("desk.lapses", { when: nearMoment(item.lapses_at) }) }),
-      item.seat_unavailable && el("span", { class: "problem", text: say("desk.noSeat") }),
+        el("span", { class: "quiet", text: translate("desk.lapses", { when: nearMoment(item.lapses_at) }) }),
+      item.seat_unavailable && el("span", { class: "problem", text: translate("desk.noSeat") }),
     ),
-    chip(...STATES[state], say(`desk.is.${state}`)),
+    chip(...STATES[state], translate(`desk.is.${state}`)),
     el(
       "div",
       { class: "acts" },
@@ -311,7 +311,7 @@ function save({ space, date, items }) {
     "history.column.seat": (each) => labelOf(space.id, each.seat_id),
     "history.column.starts_at": (each) => each.starts_at,
     "history.column.ends_at": (each) => each.ends_at,
-    "history.column.status": (each) => say(`desk.csv.${stateOf(each)}`),
+    "history.column.status": (each) => translate(`desk.csv.${stateOf(each)}`),
     "history.column.who": nameOf,
     "history.column.note": (each) => each.note || "",
     "history.column.id": (each) => each.id,

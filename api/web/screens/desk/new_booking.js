@@ -1,11 +1,11 @@
 // A new booking at the front desk, for a member or a guest.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { labelOf, placeName } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
-import { choice, field, form, Mistake } from "../admin/forms.js";
+import { choice, field, form, ValidationError } from "../admin/forms.js";
 import { durationText } from "../mine/labels.js";
 import { costLine } from "../passes/cost.js";
 import { done, nameOf, path, seatsFree } from "./actions.js";
@@ -28,7 +28,7 @@ export async function bookFor(view, at = -1, seat = "") {
   const { day, space } = view;
   const open = day.slots.map((slot, number) => ({ ...slot, number })).filter((slot) => slot.to > Date.now());
   if (!open.length) {
-    toast(say(day.slots.length ? "book.day-over" : "book.shut"), { kind: "bad" });
+    toast(translate(day.slots.length ? "book.day-over" : "book.shut"), { kind: "bad" });
     return;
   }
   const who = personPicker({ guests: true });
@@ -65,8 +65,8 @@ export async function bookFor(view, at = -1, seat = "") {
       isLost ? [["", "—"], ...options] : options,
       wanted || free.find((each) => !each.capacity)?.id,
     );
-    if (!free.length) notice.textContent = say("book.none");
-    else notice.textContent = isLost ? say("desk.notFree", { seat: labelOf(space.id, wanted) }) : "";
+    if (!free.length) notice.textContent = translate("book.none");
+    else notice.textContent = isLost ? translate("desk.notFree", { seat: labelOf(space.id, wanted) }) : "";
   };
   where.addEventListener("change", () => {
     wanted = where.value;
@@ -77,19 +77,24 @@ export async function bookFor(view, at = -1, seat = "") {
   const cost = costLine(space.id);
   const showCost = () => {
     const [user_id, { starts_at }] = [who.memberId(), day.slots[Number(start.value)]];
-    cost?.ask({ seat_id: user_id && where.value, starts_at, slots: length.value, user_id });
+    cost?.update({ seat_id: user_id && where.value, starts_at, slots: length.value, user_id });
   };
   for (const each of [who.node, start, length, where]) each.addEventListener("change", showCost);
   const made = await form({
-    title: say("desk.book"),
+    title: translate("desk.book"),
     content: [
       who.node,
-      el("div", { class: "desk-pair" }, field(say("mine.time"), start), field(say("mine.length"), length)),
-      el("div", {}, field(say("mine.seat"), where), notice),
-      field(say("desk.note"), note),
+      el(
+        "div",
+        { class: "desk-pair" },
+        field(translate("mine.time"), start),
+        field(translate("mine.length"), length),
+      ),
+      el("div", {}, field(translate("mine.seat"), where), notice),
+      field(translate("desk.note"), note),
       cost && el("div", {}, cost.node),
     ],
-    send: say("book.confirm"),
+    send: translate("book.confirm"),
     work: async () =>
       reserve(await who.read(), {
         space_id: space.id,
@@ -102,11 +107,11 @@ export async function bookFor(view, at = -1, seat = "") {
   view.again();
   if (made)
     toast(
-      say("book.done", {
-        what: `${nameOf(made)}${made.guest ? ` (${say("desk.guest")})` : ""}, ${placeName(made)}`,
+      translate("book.done", {
+        what: `${nameOf(made)}${made.guest ? ` (${translate("desk.guest")})` : ""}, ${placeName(made)}`,
       }),
       {
-        undo: () => done(view, ask("POST", path(made, "/cancel"), { body: {} })),
+        undo: () => done(view, apiRequest("POST", path(made, "/cancel"), { body: {} })),
       },
     );
 }
@@ -114,11 +119,13 @@ export async function bookFor(view, at = -1, seat = "") {
 async function reserve(person, place) {
   const guest = person.guest ? { name: person.guest } : undefined;
   try {
-    const { body } = await ask("POST", "/api/v1/bookings", { body: { ...place, guest, user_id: person.id } });
+    const { body } = await apiRequest("POST", "/api/v1/bookings", {
+      body: { ...place, guest, user_id: person.id },
+    });
     return { ...body, user: guest ? null : person };
   } catch (problem) {
-    if (OF_THE_PERSON.includes(problem.code)) throw new Mistake(say("desk.limit"));
-    if (problem.code === "no-pass") throw new Mistake(say("desk.noPass"));
+    if (OF_THE_PERSON.includes(problem.code)) throw new ValidationError(translate("desk.limit"));
+    if (problem.code === "no-pass") throw new ValidationError(translate("desk.noPass"));
     throw problem;
   }
 }

@@ -1,17 +1,18 @@
 // One search field for staff. It offers members first and then, where guests are allowed, "add as guest".
 // An option is preselected only when the text is a member's username, or when it is the only one.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
-import { field, Mistake, told } from "../admin/forms.js";
+import { errorMessage, field, ValidationError } from "../admin/forms.js";
 
 const PAUSE_MS = 150; // after the last key
 const MAX_SEARCH = 64; // the API's limit
 
 const find = async (text) =>
-  (await ask("GET", `/api/v1/people?search=${encodeURIComponent(text.slice(0, MAX_SEARCH))}`)).body.items;
+  (await apiRequest("GET", `/api/v1/people?search=${encodeURIComponent(text.slice(0, MAX_SEARCH))}`)).body
+    .items;
 
 function option(value, checked, title, detail = "") {
   return el(
@@ -23,7 +24,7 @@ function option(value, checked, title, detail = "") {
   );
 }
 
-/** `read()` resolves with a member {id, login, display_name} or with {guest: name}; it throws Mistake. */
+/** `read()` resolves with a member {id, login, display_name} or with {guest: name}; it throws ValidationError. */
 export function personPicker({ guests }) {
   const input = el("input", {
     type: "search",
@@ -34,7 +35,11 @@ export function personPicker({ guests }) {
     spellcheck: "false",
     autofocus: true,
   });
-  const list = el("div", { class: "desk-people", role: "radiogroup", "aria-label": say("desk.matches") });
+  const list = el("div", {
+    class: "desk-people",
+    role: "radiogroup",
+    "aria-label": translate("desk.matches"),
+  });
   const status = el("p", { class: "quiet", role: "status" });
   /** @type {{text: string, members: {id: string}[]}} */
   let shown = { text: "", members: [] };
@@ -51,16 +56,16 @@ export function personPicker({ guests }) {
     const isMeant = (each) => isOnly || each.login.toLowerCase() === text.toLowerCase();
     list.replaceChildren(
       ...members.map((each) => option(each.id, isMeant(each), nameOf(each), each.display_name && each.login)),
-      ...(guests && text ? [option("guest", isOnly, say("desk.asGuest", { name: text }))] : []),
+      ...(guests && text ? [option("guest", isOnly, translate("desk.asGuest", { name: text }))] : []),
     );
-    status.textContent = text && !members.length ? say("desk.noMember") : "";
+    status.textContent = text && !members.length ? translate("desk.noMember") : "";
     list.dispatchEvent(new Event("change", { bubbles: true }));
   }
 
   input.addEventListener("input", () => {
     clearTimeout(timer);
     const report = (problem) => {
-      status.textContent = told(problem);
+      status.textContent = errorMessage(problem);
     };
     timer = setTimeout(() => search().catch(report), PAUSE_MS);
   });
@@ -72,11 +77,17 @@ export function personPicker({ guests }) {
     const member = shown.members.find((each) => each.id === chosen);
     if (member) return member;
     if (chosen) return { guest: shown.text };
-    throw new Mistake(say(shown.members.length ? "desk.choose" : "desk.checkName"));
+    throw new ValidationError(translate(shown.members.length ? "desk.choose" : "desk.checkName"));
   }
 
   return {
-    node: el("div", { class: "desk-picker" }, field(say("desk.who"), input, say("desk.name")), status, list),
+    node: el(
+      "div",
+      { class: "desk-picker" },
+      field(translate("desk.who"), input, translate("desk.name")),
+      status,
+      list,
+    ),
     read,
     /** The id of the member who is chosen by now, if any; `node` fires "change" when that may differ. */
     memberId: () =>

@@ -1,10 +1,10 @@
 // A person's series and waitlist entries in a space, for its staff: list, create, change and cancel them.
 // Also answers a whole series' approval at once.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, hoursName } from "../../lib/time.js";
@@ -22,11 +22,11 @@ const RULES = {
 const MAX_BOOKINGS = 60; // of one series: the state machine's limit
 const MINUTES_PER_DAY = 24 * 60;
 
-const words = (key, values) => say(`desk.plans.${key}`, values);
-const post = async (path, body = {}) => (await ask("POST", `/api/v1/${path}`, { body })).body;
+const words = (key, values) => translate(`desk.plans.${key}`, values);
+const post = async (path, body = {}) => (await apiRequest("POST", `/api/v1/${path}`, { body })).body;
 
 /** The extra answers beside the first of several open requests of one series: [{name, kind, act}]. */
-export function seriesAnswers(view, item, who) {
+export function seriesDecisionButtons(view, item, who) {
   const open = view.requests.filter((each) => item.series_id && each.series_id === item.series_id);
   const count = open.length;
   if (count < 2 || open[0].id !== item.id) return [];
@@ -38,9 +38,12 @@ export function seriesAnswers(view, item, who) {
   const decline = async () => {
     const reason = el("input", { name: "reason", maxlength: 200, autocomplete: "off", autofocus: true });
     const answer = await form({
-      title: say("desk.do.declineSeries"),
-      content: [el("p", { text: `${who}: ${words("bookings", { count })}` }), field(say("desk.why"), reason)],
-      send: say("desk.do.declineSeries"),
+      title: translate("desk.do.declineSeries"),
+      content: [
+        el("p", { text: `${who}: ${words("bookings", { count })}` }),
+        field(translate("desk.why"), reason),
+      ],
+      send: translate("desk.do.declineSeries"),
       danger: true,
       work: () => post(`${path}/decline`, { reason: reason.value.trim() }),
     });
@@ -73,12 +76,12 @@ async function draw(body, plans) {
   const whose = `user_id=${encodeURIComponent(plans.person.id)}`;
   const [records, waitlist] = await Promise.all([
     allPages(`/api/v1/series?when=upcoming&${whose}`),
-    ask("GET", `/api/v1/waitlist?${whose}`),
+    apiRequest("GET", `/api/v1/waitlist?${whose}`),
   ]);
   const isHere = (each) => each.space_id === plans.space.id;
   const series = [];
   for (const { id } of records.items) {
-    const { items } = (await ask("GET", `/api/v1/series/${encodeURIComponent(id)}`)).body;
+    const { items } = (await apiRequest("GET", `/api/v1/series/${encodeURIComponent(id)}`)).body;
     const ahead = items.filter(
       (each) => isHere(each) && isLive(each) && Date.parse(each.starts_at) > Date.now(),
     );
@@ -122,7 +125,7 @@ function seriesRow(plans, id, ahead) {
     const moved = await form({
       title: words("changeSeries"),
       content: [el("p", { text: detail }), ...place.fields],
-      send: say("admin.save"),
+      send: translate("admin.save"),
       work: () => post(`${path}/move`, place.read()),
     });
     if (moved) report("changed", moved.items);
@@ -171,14 +174,20 @@ function report(key, items) {
 function placeFields({ space }, before, first = []) {
   const seats = [...first, ...space.seats.map((each) => [each.id, each.label])];
   const seat = choice(seats, before?.seat_id ?? "", { name: "seat" });
-  const time = clockInput(before ? clock(before.starts_at) : space.opens, say("mine.time"), { name: "time" });
+  const time = clockInput(before ? clock(before.starts_at) : space.opens, translate("mine.time"), {
+    name: "time",
+  });
   const lengths = Array.from({ length: MINUTES_PER_DAY / space.slot_minutes }, (_, at) => [
     String(at + 1),
     durationText((at + 1) * space.slot_minutes),
   ]);
   const slots = choice(lengths, String((before && slotsOf(before)) || 1), { name: "slots" });
   return {
-    fields: [field(say("mine.seat"), seat), field(say("mine.time"), time), field(say("mine.length"), slots)],
+    fields: [
+      field(translate("mine.seat"), seat),
+      field(translate("mine.time"), time),
+      field(translate("mine.length"), slots),
+    ],
     read: () => ({ seat_id: seat.value || undefined, time: time.value, slots: Number(slots.value) }),
   };
 }
@@ -230,10 +239,10 @@ async function join(plans, before) {
     title: words(before ? "change" : "join"),
     content: [
       before && el("p", { text: words("losesPlace") }),
-      field(say("book.date"), date),
+      field(translate("book.date"), date),
       ...place.fields,
     ],
-    send: before ? say("admin.save") : words("join"),
+    send: before ? translate("admin.save") : words("join"),
     work: () => {
       const wanted = place.read();
       const having =

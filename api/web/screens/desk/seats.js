@@ -3,7 +3,7 @@
 
 import { dialog } from "../../lib/dialog.js";
 import { el, findAll } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { labelOf } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
@@ -28,7 +28,7 @@ export function seatsAndHours(view) {
   const holding = Map.groupBy(items.filter(isTaking), (each) => each.seat_id);
   const box = el(
     "div",
-    { class: "desk-seats", role: "group", "aria-label": say("book.grid"), on: { keydown: walk } },
+    { class: "desk-seats", role: "group", "aria-label": translate("book.grid"), on: { keydown: walk } },
     el(
       "div",
       { class: "desk-row", "aria-hidden": "true" },
@@ -53,7 +53,7 @@ export function seatsAndHours(view) {
   const toggle = el("button", {
     type: "button",
     class: "desk-past no-print",
-    text: say(view.showsPast ? "desk.hidePast" : "desk.showPast"),
+    text: translate(view.showsPast ? "desk.hidePast" : "desk.showPast"),
     data: { name: "past" },
     on: {
       click: () => {
@@ -77,7 +77,7 @@ function vacant(view, seat, slot, at) {
     tabindex: "-1",
     text: "+",
     data: { state: "free", name: `${seat.id} ${slot.name}` },
-    "aria-label": `${seat.label}, ${slot.name}: ${say("book.state.free")}`,
+    "aria-label": `${seat.label}, ${slot.name}: ${translate("book.state.free")}`,
     on: { click: () => busy(cell, () => bookFor(view, at, seat.id)) },
   });
   return cell;

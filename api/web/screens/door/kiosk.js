@@ -5,11 +5,11 @@
 // minute, by which days end and begin; it asks another member when its own is gone (lib/api.js); and what it
 // shows while nobody answers says since when it is so.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { placeholder } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { clock, dayName, localText } from "../../lib/time.js";
 import { problemText } from "../../lib/ui.js";
 import { codePath, headline, KINDS, nextName, qrCode, stateName } from "./parts.js";
@@ -20,11 +20,11 @@ const LATE_MS = 500; // after a new minute, so that the cluster has seen it too
 
 async function show(container, { key }) {
   /** @type {Record<string, any>} */
-  const view = { key, told: null, code: null, turn: 0, since: "", timer: 0 };
-  view.body = el("div", { class: "kiosk" }, headline(say("door.kiosk")), placeholder(2));
+  const view = { key, status: null, code: null, turn: 0, since: "", timer: 0 };
+  view.body = el("div", { class: "kiosk" }, headline(translate("door.kiosk")), placeholder(2));
   container.append(view.body);
   if (!key) {
-    clear(view.body).append(headline(say("door.kiosk")), el("p", { text: say("door.noKiosk") }));
+    clear(view.body).append(headline(translate("door.kiosk")), el("p", { text: translate("door.noKiosk") }));
     return undefined;
   }
   const soon = (wait = RELOAD_MS) => {
@@ -35,7 +35,7 @@ async function show(container, { key }) {
   document.addEventListener("visibilitychange", stay);
   stay();
   await read(view, soon);
-  const space = view.told?.now.space_id;
+  const space = view.status?.now.space_id;
   const types = ["deskraft.seat", "deskraft.space", "deskraft.kiosk"];
   const stops = [follow(types, () => soon(), { space }), onReset(() => soon())];
   return () => {
@@ -60,27 +60,33 @@ async function read(view, soon) {
   view.turn += 1;
   const { turn } = view;
   try {
-    const { body } = await ask("GET", `/api/v1/kiosks/${encodeURIComponent(view.key)}`, { signed: false });
+    const { body } = await apiRequest("GET", `/api/v1/kiosks/${encodeURIComponent(view.key)}`, {
+      signed: false,
+    });
     const zone = body.now.timezone;
     // A node of an earlier release sends no code.
     view.code ??=
-      body.code ?? (await ask("GET", codePath(body.now.space_id, body.seat_id), { signed: false })).body;
+      body.code ??
+      (await apiRequest("GET", codePath(body.now.space_id, body.seat_id), { signed: false })).body;
     if (turn !== view.turn) return; // a later reading is on its way, or nobody looks any more
-    Object.assign(view, { told: body, since: clock(localText(Date.now(), zone)) });
+    Object.assign(view, { status: body, since: clock(localText(Date.now(), zone)) });
     draw(view);
   } catch (problem) {
     if (turn !== view.turn) return;
     if (problem.status === 404) {
-      Object.assign(view, { told: null, code: null });
-      clear(view.body).append(headline(say("door.kiosk")), el("p", { text: say("door.noKiosk") }));
-    } else if (view.told) draw(view, say("door.since", { time: view.since }));
-    else clear(view.body).append(headline(say("door.kiosk")), el("p", { text: problemText(problem) }));
+      Object.assign(view, { status: null, code: null });
+      clear(view.body).append(
+        headline(translate("door.kiosk")),
+        el("p", { text: translate("door.noKiosk") }),
+      );
+    } else if (view.status) draw(view, translate("door.since", { time: view.since }));
+    else clear(view.body).append(headline(translate("door.kiosk")), el("p", { text: problemText(problem) }));
   }
   soon(MINUTE_MS - (Date.now() % MINUTE_MS) + LATE_MS);
 }
 
-function draw({ body, told, code }, trouble = "") {
-  const { now, seat_id: only } = told;
+function draw({ body, status, code }, trouble = "") {
+  const { now, seat_id: only } = status;
   const { timezone: zone, seats } = now;
   const here = localText(Date.now(), zone);
   const free = seats.filter((each) => each.state === "free").length;
@@ -95,9 +101,13 @@ function draw({ body, told, code }, trouble = "") {
     el(
       "p",
       { class: "kiosk-now" },
-      one ? said(one, zone) : only ? say("door.gone") : say("book.free-of", { free, count: seats.length }),
+      one
+        ? seatStatus(one, zone)
+        : only
+          ? translate("door.gone")
+          : translate("book.free-of", { free, count: seats.length }),
     ),
-    one ? el("p", { class: "kiosk-next", text: nextName(one, zone) || say("door.nothingNext") }) : "",
+    one ? el("p", { class: "kiosk-next", text: nextName(one, zone) || translate("door.nothingNext") }) : "",
     one || only
       ? ""
       : el(
@@ -105,12 +115,12 @@ function draw({ body, told, code }, trouble = "") {
           { class: "kiosk-seats" },
           seats.map((each) => tile(each, zone)),
         ),
-    el("footer", {}, qrCode(code), el("p", { text: say(only ? "door.scanSeat" : "door.scanSpace") })),
+    el("footer", {}, qrCode(code), el("p", { text: translate(only ? "door.scanSeat" : "door.scanSpace") })),
   );
 }
 
 /** "■ Taken until 14:00 · A. L." */
-const said = (seat, zone) =>
+const seatStatus = (seat, zone) =>
   [KINDS[seat.state][1], stateName(seat, zone), seat.who && `· ${seat.who}`].filter(Boolean).join(" ");
 
 const tile = (seat, zone) =>
@@ -118,7 +128,7 @@ const tile = (seat, zone) =>
     "li",
     { data: { state: seat.state, seat: seat.id } },
     el("strong", { text: seat.label }),
-    el("span", { text: said(seat, zone) }),
+    el("span", { text: seatStatus(seat, zone) }),
     el("small", { text: nextName(seat, zone) || "" }),
   );
 

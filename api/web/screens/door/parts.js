@@ -1,7 +1,7 @@
 // What the screens of the door have in common: how a seat is now, in words, and a QR code.
 
 import { el, svg } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { clock, dateOf, dayName, daysAfter, hoursName, today } from "../../lib/time.js";
 
 const MARGIN = 4; // squares of white around a code, without which cameras do not find it
@@ -16,15 +16,15 @@ export const endClock = (instant) => endOf(instant)[1];
 export function stateName({ state, until }, zone) {
   const [date, time] = until ? endOf(until) : [];
   const isToday = date === today(zone);
-  if (!date || state === "reserved" || (state === "free" && !isToday)) return say(`door.${state}`);
-  return say(`door.${state}Until`, { until: isToday ? time : `${dayName(date, "weekday")}, ${time}` });
+  if (!date || state === "reserved" || (state === "free" && !isToday)) return translate(`door.${state}`);
+  return translate(`door.${state}Until`, { until: isToday ? time : `${dayName(date, "weekday")}, ${time}` });
 }
 
 /** "Then 14:00–15:00 A. L."; null where nothing is booked. */
 export function nextName({ next }, zone) {
   if (!next) return null;
   const day = dateOf(next.starts_at) > today(zone) ? `${dayName(next.starts_at, "weekday")}, ` : "";
-  return say("door.next", {
+  return translate("door.next", {
     next: `${day}${hoursName(next.starts_at, next.ends_at)} ${next.who || ""}`.trim(),
   });
 }

@@ -4,11 +4,11 @@
 //
 // An address with a date and a time has made the choice already: the booking screen goes on with it.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { chip, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { needLogIn, user } from "../../lib/session.js";
 import { isLive, longestMinutes, placeName, spaces } from "../../lib/spaces.js";
@@ -25,16 +25,16 @@ async function show(container, parameters) {
   const space = (await spaces()).find(({ id }) => id === parameters.space);
   const seat = space?.seats.find(({ id }) => id === parameters.seat);
   if (!space || !seat) {
-    const on = el("a", { class: "button main", href: hash("book"), text: say("book.title") });
-    container.append(headline(say("door.title")), empty(say("door.gone"), on));
+    const on = el("a", { class: "button main", href: hash("book"), text: translate("book.title") });
+    container.append(headline(translate("door.title")), empty(translate("door.gone"), on));
     return undefined;
   }
   if (parameters.date) return choose(space, seat, parameters);
   container.append(headline(seat.label), el("p", { class: "quiet", text: space.name }));
   if (!user()) {
-    const enter = el("button", { type: "button", class: "main", text: say("app.logIn") });
+    const enter = el("button", { type: "button", class: "main", text: translate("app.logIn") });
     enter.addEventListener("click", () => busy(enter, () => needLogIn()));
-    container.append(el("p", { text: say("door.why") }), enter);
+    container.append(el("p", { text: translate("door.why") }), enter);
     return undefined;
   }
   const view = { space, seat, turn: 0, body: el("div", { class: "door stack" }, placeholder(2)) };
@@ -59,7 +59,7 @@ const pathOf = (space) => `/api/v1/spaces/${encodeURIComponent(space.id)}`;
 
 /** The choice that an address names: prepared, so that the booking screen finds it. */
 async function choose(space, seat, { date, time = "", slots = "1" }) {
-  const { body } = await ask("GET", `${pathOf(space)}/availability?date=${encodeURIComponent(date)}`);
+  const { body } = await apiRequest("GET", `${pathOf(space)}/availability?date=${encodeURIComponent(date)}`);
   const first = body.slots.findIndex((each) => clock(each.starts_at) === time);
   const states = body.seats.find(({ id }) => id === seat.id)?.slots.slice(first, first + Number(slots));
   const free = first >= 0 && states?.length > 0 && states.every((each) => each === "free");
@@ -71,7 +71,7 @@ async function choose(space, seat, { date, time = "", slots = "1" }) {
       slots: states.length,
     },
   );
-  if (!free && time) toast(say("door.notFree", { what: `${seat.label}, ${time}` }), { kind: "bad" });
+  if (!free && time) toast(translate("door.notFree", { what: `${seat.label}, ${time}` }), { kind: "bad" });
   location.replace(hash("book", { space: space.id, date })); // "back" leads to where one came from
 }
 
@@ -86,9 +86,9 @@ async function read(view) {
   });
   try {
     const [now, day, own] = await Promise.all([
-      ask("GET", `${pathOf(space)}/now`),
-      ask("GET", `${pathOf(space)}/availability?date=${today(space.timezone)}`),
-      ask("GET", `/api/v1/bookings?${asked}`),
+      apiRequest("GET", `${pathOf(space)}/now`),
+      apiRequest("GET", `${pathOf(space)}/availability?date=${today(space.timezone)}`),
+      apiRequest("GET", `/api/v1/bookings?${asked}`),
     ]);
     const at = Date.now();
     const mine = own.body.items.find(
@@ -108,7 +108,7 @@ function draw(view, now, day, mine) {
   const zone = view.space.timezone;
   const next = nextName(now, zone);
   const text = mine
-    ? say("door.mine", { when: hoursName(mine.starts_at, mine.ends_at) })
+    ? translate("door.mine", { when: hoursName(mine.starts_at, mine.ends_at) })
     : stateName(now, zone);
   clear(view.body).append(
     el("p", { class: "door-now", role: "status" }, chip(...KINDS[mine ? "mine" : now.state], text)),
@@ -122,19 +122,21 @@ function draw(view, now, day, mine) {
 function deeds(view, mine) {
   const path = `/api/v1/bookings/${encodeURIComponent(mine.id)}`;
   const begun = Date.parse(mine.starts_at) <= Date.now();
-  const press = (key, kind, what, told) => {
-    const button = el("button", { type: "button", class: kind, text: say(key), data: { act: what } });
+  const press = (key, kind, what, details) => {
+    const button = el("button", { type: "button", class: kind, text: translate(key), data: { act: what } });
     button.addEventListener("click", () =>
       busy(button, async () => {
-        await ask("POST", `${path}/${what}`, { body: {} }).finally(view.again);
-        toast(say(told));
+        await apiRequest("POST", `${path}/${what}`, { body: {} }).finally(view.again);
+        toast(translate(details));
       }),
     );
     return button;
   };
   return [
     mine.here || mine.status === "requested"
-      ? chip(...(mine.here ? ["good", "✓", say("mine.here")] : ["warn", "…", say("mine.requested")]))
+      ? chip(
+          ...(mine.here ? ["good", "✓", translate("mine.here")] : ["warn", "…", translate("mine.requested")]),
+        )
       : press("mine.checkIn", "main", "checkin", "mine.checkInDone"),
     press(begun ? "door.leave" : "mine.cancel", "danger", "cancel", "door.left"),
   ];
@@ -165,16 +167,16 @@ function offers(view, now, day) {
       type: "button",
       class: number ? "" : "main",
       data: { act: "take" },
-      text: say("door.take", { until: endClock(ends[slots - 1].ends_at) }),
+      text: translate("door.take", { until: endClock(ends[slots - 1].ends_at) }),
     });
     const body = { space_id: space.id, seat_id: seat.id, starts_at: from, slots, here: true };
     button.addEventListener("click", () =>
       busy(button, async () => {
-        const made = (await ask("POST", "/api/v1/bookings", { body }).finally(view.again)).body;
+        const made = (await apiRequest("POST", "/api/v1/bookings", { body }).finally(view.again)).body;
         toast(
           made.status === "requested"
-            ? say("book.asked", { what: placeName(made) })
-            : say("door.done", { seat: seat.label, until: endClock(made.ends_at) }),
+            ? translate("book.asked", { what: placeName(made) })
+            : translate("door.done", { seat: seat.label, until: endClock(made.ends_at) }),
         );
       }),
     );
@@ -191,16 +193,16 @@ function dayOf({ space, seat }, day) {
   const book = hash("book", { space: space.id, date: day.date });
   const rows = ahead.map(({ starts_at: from, ends_at: to, state }) => {
     const time = clock(from);
-    const words = [hoursName(from, to), el("small", { text: say(`book.state.${state}`) })];
+    const words = [hoursName(from, to), el("small", { text: translate(`book.state.${state}`) })];
     const link = hash("door", { space: space.id, seat: seat.id, date: day.date, time });
     return el("li", { data: { state } }, state === "free" ? el("a", { href: link }, words) : words);
   });
   return el(
     "section",
     { class: "card", "aria-labelledby": "door-day" },
-    el("h2", { id: "door-day", text: say("door.today") }),
-    rows.length ? el("ol", { class: "door-day" }, rows) : el("p", { text: say("door.over") }),
-    el("a", { class: "button", href: book, text: say("door.otherTime") }),
+    el("h2", { id: "door-day", text: translate("door.today") }),
+    rows.length ? el("ol", { class: "door-day" }, rows) : el("p", { text: translate("door.over") }),
+    el("a", { class: "button", href: book, text: translate("door.otherTime") }),
   );
 }
 

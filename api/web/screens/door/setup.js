@@ -1,10 +1,10 @@
 // What the staff of a space sets up at its door: screens that show it, and the QR codes on its seats.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
@@ -23,11 +23,11 @@ async function show(container, parameters) {
   const desk = el("a", {
     class: "button quiet no-print",
     href: hash("desk", { space: space?.id }),
-    text: say("desk.title"),
+    text: translate("desk.title"),
   });
-  container.append(headline(say("door.setup"), desk));
+  container.append(headline(translate("door.setup"), desk));
   if (!space) {
-    container.append(empty(say("book.no-spaces")));
+    container.append(empty(translate("book.no-spaces")));
     return;
   }
   const where = choice(
@@ -40,26 +40,26 @@ async function show(container, parameters) {
   const kiosks = el("div", {}, placeholder(1));
   const sheet = el("div", { class: "codes" });
   container.append(
-    el("div", { class: "row no-print" }, labelled(say("book.space"), where)),
+    el("div", { class: "row no-print" }, labelled(translate("book.space"), where)),
     card(
       "kiosks",
-      say("door.kiosks"),
-      el("p", { class: "quiet", text: say("door.kiosksHint") }),
+      translate("door.kiosks"),
+      el("p", { class: "quiet", text: translate("door.kiosksHint") }),
       kiosks,
       el(
         "div",
         { class: "acts" },
-        press(say("door.addKiosk"), "main", () => addKiosk(space, kiosks)),
+        press(translate("door.addKiosk"), "main", () => addKiosk(space, kiosks)),
       ),
     ),
     card(
       "qr-codes",
-      say("door.codes"),
-      el("p", { class: "quiet", text: say("door.codesHint") }),
+      translate("door.codes"),
+      el("p", { class: "quiet", text: translate("door.codesHint") }),
       el(
         "div",
         { class: "acts" },
-        press(say("door.makeCodes"), "main", () => printCodes(space, sheet)),
+        press(translate("door.makeCodes"), "main", () => printCodes(space, sheet)),
       ),
     ),
     sheet,
@@ -79,7 +79,7 @@ const pathOf = (space) => `/api/v1/spaces/${encodeURIComponent(space.id)}/kiosks
 
 async function loadKiosks(space, body) {
   try {
-    const { items } = (await ask("GET", pathOf(space))).body;
+    const { items } = (await apiRequest("GET", pathOf(space))).body;
     clear(body).append(
       items.length
         ? el(
@@ -87,7 +87,7 @@ async function loadKiosks(space, body) {
             { class: "items" },
             items.map((each) => row(space, each, body)),
           )
-        : el("p", { text: say("door.noKiosks") }),
+        : el("p", { text: translate("door.noKiosks") }),
     );
   } catch (problem) {
     clear(body).append(trouble(problem, () => loadKiosks(space, body)));
@@ -95,15 +95,15 @@ async function loadKiosks(space, body) {
 }
 
 function row(space, kiosk, body) {
-  const what = kiosk.seat_id ? labelOf(space.id, kiosk.seat_id) : say("door.allSeats");
+  const what = kiosk.seat_id ? labelOf(space.id, kiosk.seat_id) : translate("door.allSeats");
   const remove = async () => {
-    const sure = { danger: true, confirm: say("door.remove") };
-    if (!(await confirmDialog(say("door.removeSure", { name: kiosk.name }), sure))) return;
-    await ask("DELETE", `${pathOf(space)}/${encodeURIComponent(kiosk.id)}`);
-    toast(say("door.removed"));
+    const sure = { danger: true, confirm: translate("door.remove") };
+    if (!(await confirmDialog(translate("door.removeSure", { name: kiosk.name }), sure))) return;
+    await apiRequest("DELETE", `${pathOf(space)}/${encodeURIComponent(kiosk.id)}`);
+    toast(translate("door.removed"));
     await loadKiosks(space, body);
   };
-  const named = (key) => ({ "aria-label": `${say(key)}: ${kiosk.name}` });
+  const named = (key) => ({ "aria-label": `${translate(key)}: ${kiosk.name}` });
   return el(
     "li",
     { class: "kiosk-row", data: { kiosk: kiosk.id } },
@@ -111,14 +111,14 @@ function row(space, kiosk, body) {
       "div",
       { class: "what" },
       el("strong", { text: kiosk.name }),
-      el("span", { text: kiosk.initials ? `${what} · ${say("door.withInitials")}` : what }),
+      el("span", { text: kiosk.initials ? `${what} · ${translate("door.withInitials")}` : what }),
       el("span", { class: "quiet", text: localMoment(kiosk.created_at) }),
     ),
     el(
       "div",
       { class: "acts" },
-      press(say("door.open"), "", async () => openKiosk(kiosk), named("door.open")),
-      press(say("door.remove"), "danger", remove, named("door.remove")),
+      press(translate("door.open"), "", async () => openKiosk(kiosk), named("door.open")),
+      press(translate("door.remove"), "danger", remove, named("door.remove")),
     ),
   );
 }
@@ -131,29 +131,32 @@ function openKiosk({ name, link }) {
       ? el(
           "div",
           { class: "stack" },
-          el("p", { text: say("door.openHint") }),
+          el("p", { text: translate("door.openHint") }),
           qrCode(link),
           addressRow(link.link),
         )
-      : el("p", { text: say("calendar.hidden") }),
+      : el("p", { text: translate("calendar.hidden") }),
   });
 }
 
 async function addKiosk(space, body) {
   const name = el("input", { required: true, maxlength: 100, autofocus: true, autocomplete: "off" });
-  const seat = choice([["", say("door.allSeats")], ...space.seats.map((each) => [each.id, each.label])], "");
+  const seat = choice(
+    [["", translate("door.allSeats")], ...space.seats.map((each) => [each.id, each.label])],
+    "",
+  );
   const initials = el("input", { type: "checkbox" });
   const made = await form({
-    title: say("door.addKiosk"),
-    send: say("door.add"),
+    title: translate("door.addKiosk"),
+    send: translate("door.add"),
     content: [
-      field(say("door.where"), name, say("door.whereHint")),
-      field(say("door.shows"), seat),
-      user().role === "admin" && check(say("door.initials"), initials),
+      field(translate("door.where"), name, translate("door.whereHint")),
+      field(translate("door.shows"), seat),
+      user().role === "admin" && check(translate("door.initials"), initials),
     ],
     work: async () => {
       const given = { name: name.value.trim(), seat_id: seat.value || null, initials: initials.checked };
-      return (await ask("POST", pathOf(space), { body: given })).body;
+      return (await apiRequest("POST", pathOf(space), { body: given })).body;
     },
   });
   if (!made) return;
@@ -175,7 +178,7 @@ async function printCodes(space, sheet) {
 }
 
 async function codeOf(space, seat) {
-  const { body } = await ask("GET", codePath(space.id, seat.id));
+  const { body } = await apiRequest("GET", codePath(space.id, seat.id));
   return el(
     "figure",
     { data: { seat: seat.id } },
@@ -184,7 +187,7 @@ async function codeOf(space, seat) {
     el(
       "figcaption",
       {},
-      say("door.scanSeat"),
+      translate("door.scanSeat"),
       el("small", { text: `${space.name} · ${new URL(body.link).host}` }),
     ),
   );

@@ -1,11 +1,11 @@
 // One's second factors: the list, enrolment, and recovery codes.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { byId, clear, el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { dayName } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
@@ -16,13 +16,18 @@ import { codeInput } from "./prove.js";
 
 const ME = "/api/v1/me";
 
-const post = async (path, body) => (await ask("POST", `${ME}/${path}`, { body })).body;
+const post = async (path, body) => (await apiRequest("POST", `${ME}/${path}`, { body })).body;
 
 /** The card, which fills itself. `onAdded` is called after an enrolment. */
 export function factorsCard(onAdded) {
   const body = el("div", { class: "stack" }, placeholder(1));
   load(body, onAdded);
-  return card("factors", say("factors.title"), el("p", { class: "quiet", text: say("factors.hint") }), body);
+  return card(
+    "factors",
+    translate("factors.title"),
+    el("p", { class: "quiet", text: translate("factors.hint") }),
+    body,
+  );
 }
 
 async function load(body, onAdded) {
@@ -38,29 +43,32 @@ async function load(body, onAdded) {
       more,
     );
   try {
-    const own = (await ask("GET", `${ME}/factors`)).body;
+    const own = (await apiRequest("GET", `${ME}/factors`)).body;
     const [host, enrolled] = [own.passkey_host, own.items.length > 0];
     fill(
       body,
-      own.required && !enrolled && el("p", { role: "status", text: say("factors.required") }),
+      own.required && !enrolled && el("p", { role: "status", text: translate("factors.required") }),
       own.items.some((each) => each.needs_review) &&
-        el("p", { class: "warn", role: "status", text: say("factors.review") }),
+        el("p", { class: "warn", role: "status", text: translate("factors.review") }),
       enrolled &&
         el(
           "ul",
           { class: "items" },
           own.items.map((each) => row(each, act)),
         ),
-      enrolled && el("p", { text: say("factors.left", { left: own.recovery_codes_left }) }),
+      enrolled && el("p", { text: translate("factors.left", { left: own.recovery_codes_left }) }),
       el(
         "div",
         { class: "acts" },
-        worksHere(host) && act(say("factors.addPasskey"), () => enrol("passkey", own, onAdded)),
-        act(say("factors.addApp"), () => enrol("totp", own, onAdded)),
-        enrolled && act(say("factors.renew"), renewCodes),
+        worksHere(host) && act(translate("factors.addPasskey"), () => enrol("passkey", own, onAdded)),
+        act(translate("factors.addApp"), () => enrol("totp", own, onAdded)),
+        enrolled && act(translate("factors.renew"), renewCodes),
       ),
       !worksHere(host) &&
-        el("p", { class: "quiet", text: say(host ? "factors.elsewhere" : "problem.no-passkeys", { host }) }),
+        el("p", {
+          class: "quiet",
+          text: translate(host ? "factors.elsewhere" : "problem.no-passkeys", { host }),
+        }),
     );
   } catch (problem) {
     clear(body).append(trouble(problem, () => load(body, onAdded)));
@@ -68,13 +76,13 @@ async function load(body, onAdded) {
 }
 
 function row({ id, kind, name, created_at: addedAt, used_at: usedAt, needs_review: unreviewed }, act) {
-  const text = say("factors.remove");
+  const text = translate("factors.remove");
   const remove = async () =>
-    (await confirmDialog(say("factors.removeSure", { name }), { danger: true, confirm: text })) &&
-    ask("DELETE", `${ME}/factors/${id}`);
-  const keep = () => ask("POST", `${ME}/factors/${id}/keep`);
-  const added = say("factors.addedOn", { when: dayName(addedAt) });
-  const used = usedAt ? say("tokens.used", { when: dayName(usedAt) }) : say("tokens.unused");
+    (await confirmDialog(translate("factors.removeSure", { name }), { danger: true, confirm: text })) &&
+    apiRequest("DELETE", `${ME}/factors/${id}`);
+  const keep = () => apiRequest("POST", `${ME}/factors/${id}/keep`);
+  const added = translate("factors.addedOn", { when: dayName(addedAt) });
+  const used = usedAt ? translate("tokens.used", { when: dayName(usedAt) }) : translate("tokens.unused");
   return el(
     "li",
     { class: "item" },
@@ -84,13 +92,14 @@ function row({ id, kind, name, created_at: addedAt, used_at: usedAt, needs_revie
       el("strong", { text: name }),
       el("span", {
         class: "quiet",
-        text: [say(kind === "totp" ? "factors.app" : "factors.passkey"), added, used].join(" · "),
+        text: [translate(kind === "totp" ? "factors.app" : "factors.passkey"), added, used].join(" · "),
       }),
     ),
     el(
       "div",
       { class: "acts" },
-      unreviewed && act(say("factors.keep"), keep, "", { "aria-label": `${say("factors.keep")}: ${name}` }),
+      unreviewed &&
+        act(translate("factors.keep"), keep, "", { "aria-label": `${translate("factors.keep")}: ${name}` }),
       act(text, remove, "danger", { "aria-label": `${text}: ${name}` }),
     ),
   );
@@ -98,7 +107,7 @@ function row({ id, kind, name, created_at: addedAt, used_at: usedAt, needs_revie
 
 async function enrol(kind, own, onAdded) {
   clear(byId("toasts")); // the refusal that has led here would stay
-  const title = say(kind === "totp" ? "factors.addApp" : "factors.addPasskey");
+  const title = translate(kind === "totp" ? "factors.addApp" : "factors.addPasskey");
   const name = el("input", {
     name: "name",
     required: true,
@@ -110,11 +119,11 @@ async function enrol(kind, own, onAdded) {
   const add = ({ ticket }, proof) => post("factors", { ticket, name: name.value, ...proof });
   const first = await form({
     title,
-    send: say("join.next"),
+    send: translate("join.next"),
     content: [
-      labelled(say("factors.name"), name),
-      own.password_needed && labelled(say("factors.password"), password.field),
-      !own.items.length && el("p", { class: "quiet", text: say("factors.first") }),
+      labelled(translate("factors.name"), name),
+      own.password_needed && labelled(translate("factors.password"), password.field),
+      !own.items.length && el("p", { class: "quiet", text: translate("factors.first") }),
     ],
     work: async () => {
       const setup = await post("factor-setup", { kind, password: password.value() });
@@ -124,7 +133,7 @@ async function enrol(kind, own, onAdded) {
   const added = first?.qr ? await scan(title, first, add) : first;
   if (!added) return false;
   if (added.recovery_codes.length) await showCodes(added);
-  toast(say("factors.added"));
+  toast(translate("factors.added"));
   onAdded();
   return true;
 }
@@ -133,19 +142,19 @@ function scan(title, setup, add) {
   const code = codeInput({ inputmode: "numeric" });
   return form({
     title,
-    send: say("factors.confirm"),
+    send: translate("factors.confirm"),
     content: [
-      el("p", { text: say("factors.scan") }),
-      el("a", { href: setup.qr.link }, qrCode({ ...setup.qr, link: say("factors.open") })),
+      el("p", { text: translate("factors.scan") }),
+      el("a", { href: setup.qr.link }, qrCode({ ...setup.qr, link: translate("factors.open") })),
       el("p", { class: "factor-secret" }, el("code", { text: setup.secret.match(/.{4}/g).join(" ") })),
-      labelled(say("factors.appCode"), code),
+      labelled(translate("factors.appCode"), code),
     ],
     work: () => add(setup, { code: code.value }),
   });
 }
 
 async function renewCodes() {
-  return (await confirmDialog(say("factors.renewSure"))) && showCodes(await post("recovery-codes", {}));
+  return (await confirmDialog(translate("factors.renewSure"))) && showCodes(await post("recovery-codes", {}));
 }
 
 function showCodes({ recovery_codes: codes }) {
@@ -154,12 +163,12 @@ function showCodes({ recovery_codes: codes }) {
     return false;
   };
   const box = dialog({
-    title: say("factors.codes"),
+    title: translate("factors.codes"),
     sticky: true,
     content: el(
       "div",
       {},
-      el("p", { text: say("factors.codesHint") }),
+      el("p", { text: translate("factors.codesHint") }),
       el(
         "ul",
         { class: "factor-secret" },
@@ -167,8 +176,8 @@ function showCodes({ recovery_codes: codes }) {
       ),
     ),
     actions: [
-      { text: say("factors.download"), act: save },
-      { text: say("factors.saved"), kind: "main" },
+      { text: translate("factors.download"), act: save },
+      { text: translate("factors.saved"), kind: "main" },
     ],
   });
   return new Promise((done) => {

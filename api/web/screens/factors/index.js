@@ -2,7 +2,7 @@
 // or to review them after a password reset.
 
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { go, note } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { busy } from "../../lib/ui.js";
@@ -12,7 +12,7 @@ import { logInByFactor } from "./prove.js";
 let proving = false;
 
 function show(container, { ticket = "", next = "" }) {
-  container.append(el("h1", { text: say("account.title") }));
+  container.append(el("h1", { text: translate("account.title") }));
   if (proving) return;
   if (ticket) {
     proving = true;

@@ -8,7 +8,7 @@ export const worksHere = (host) =>
   `.${location.hostname}`.endsWith(`.${host}`);
 
 /** Browsers do not say whether the person has cancelled, or has no such passkey. */
-async function answerOf(asking) {
+async function credentialOf(asking) {
   try {
     return (await asking()).toJSON();
   } catch (error) {
@@ -17,11 +17,11 @@ async function answerOf(asking) {
 }
 
 export const createPasskey = (options) =>
-  answerOf(() =>
+  credentialOf(() =>
     navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(options) }),
   );
 
 export const getPasskey = (options) =>
-  answerOf(() =>
+  credentialOf(() =>
     navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(options) }),
   );

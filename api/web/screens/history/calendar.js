@@ -1,11 +1,11 @@
 // The addresses at which calendar programs read bookings: one's own, those of a coworking or of one seat. Make
 // one, copy it, take it away.
 
-import { ask, origin } from "../../lib/api.js";
+import { apiRequest, origin } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
@@ -19,16 +19,16 @@ export function calendarCard() {
   load(body);
   return card(
     "calendar",
-    say("calendar.title"),
-    el("p", { class: "quiet", text: say("calendar.hint") }),
-    el("p", { class: "quiet", text: say("calendar.often") }),
+    translate("calendar.title"),
+    el("p", { class: "quiet", text: translate("calendar.hint") }),
+    el("p", { class: "quiet", text: translate("calendar.often") }),
     body,
   );
 }
 
 async function load(body) {
   try {
-    const [answer] = await Promise.all([ask("GET", PATH), spaces()]);
+    const [answer] = await Promise.all([apiRequest("GET", PATH), spaces()]);
     draw(body, answer.body.items);
   } catch (problem) {
     clear(body).append(trouble(problem, () => load(body)));
@@ -48,9 +48,9 @@ function draw(body, items) {
 
 /** What an address shows. */
 function nameOf({ space_id: space, seat_id: seat, names }) {
-  if (!space) return say("calendar.mine");
+  if (!space) return translate("calendar.mine");
   const place = [seat && labelOf(space, seat), spaceOf(space)?.name || space].filter(Boolean).join(", ");
-  return names ? `${place} (${say("calendar.withNames")})` : place;
+  return names ? `${place} (${translate("calendar.withNames")})` : place;
 }
 
 function row(body, calendar) {
@@ -58,15 +58,15 @@ function row(body, calendar) {
   const revoke = el("button", {
     type: "button",
     class: "danger",
-    text: say("calendar.end"),
-    "aria-label": `${say("calendar.end")}: ${name}`,
+    text: translate("calendar.end"),
+    "aria-label": `${translate("calendar.end")}: ${name}`,
   });
   revoke.addEventListener("click", () =>
     busy(revoke, async () => {
-      const sure = { danger: true, confirm: say("calendar.end") };
-      if (!(await confirmDialog(say("calendar.endSure"), sure))) return;
-      await ask("DELETE", `${PATH}/${encodeURIComponent(calendar.id)}`);
-      toast(say("calendar.ended"));
+      const sure = { danger: true, confirm: translate("calendar.end") };
+      if (!(await confirmDialog(translate("calendar.endSure"), sure))) return;
+      await apiRequest("DELETE", `${PATH}/${encodeURIComponent(calendar.id)}`);
+      toast(translate("calendar.ended"));
       await load(body);
       body.querySelector("button")?.focus();
     }),
@@ -76,13 +76,21 @@ function row(body, calendar) {
     { data: { calendar: calendar.id } },
     calendar.path
       ? addressRow(origin() + calendar.path, name, revoke)
-      : el("div", { class: "address" }, el("p", { text: `${name}. ${say("calendar.hidden")}` }), revoke),
-    el("p", { class: "quiet", text: say("calendar.since", { when: localMoment(calendar.created_at) }) }),
+      : el(
+          "div",
+          { class: "address" },
+          el("p", { text: `${name}. ${translate("calendar.hidden")}` }),
+          revoke,
+        ),
+    el("p", {
+      class: "quiet",
+      text: translate("calendar.since", { when: localMoment(calendar.created_at) }),
+    }),
   );
 }
 
 /** An address that can be copied. */
-export function addressRow(address, name = say("calendar.address"), ...more) {
+export function addressRow(address, name = translate("calendar.address"), ...more) {
   const field = el("input", {
     type: "text",
     readonly: true,
@@ -92,8 +100,8 @@ export function addressRow(address, name = say("calendar.address"), ...more) {
   const copy = el("button", {
     type: "button",
     class: "main",
-    text: say("calendar.copy"),
-    "aria-label": `${say("calendar.copy")}: ${name}`,
+    text: translate("calendar.copy"),
+    "aria-label": `${translate("calendar.copy")}: ${name}`,
     on: { click: () => copyText(address, field) },
   });
   return el("div", { class: "address" }, labelled(name, field), copy, more);
@@ -104,9 +112,9 @@ function maker(body, items) {
   const options = (list) => list.map(([value, text]) => el("option", { value, text }));
   const seat = el("select", { name: "seat" });
   const names = el("input", { type: "checkbox", name: "names" });
-  const where = labelled(say("calendar.seat"), seat);
-  const whose = el("label", { class: "tick" }, names, say("calendar.names"));
-  const what = el("select", { name: "space" }, options([["", say("calendar.mine")]]));
+  const where = labelled(translate("calendar.seat"), seat);
+  const whose = el("label", { class: "tick" }, names, translate("calendar.names"));
+  const what = el("select", { name: "space" }, options([["", translate("calendar.mine")]]));
   spaces().then((all) => what.append(...options(all.map((each) => [each.id, each.name]))));
   const fit = () => {
     const space = spaceOf(what.value);
@@ -114,20 +122,24 @@ function maker(body, items) {
     whose.hidden = !space || !(user()?.role === "admin" || user()?.staff_of.includes(space.id));
     names.checked = false;
     const seats = (space?.seats || []).map((each) => [each.id, each.label]);
-    seat.replaceChildren(...options([["", say("calendar.allSeats")], ...seats]));
+    seat.replaceChildren(...options([["", translate("calendar.allSeats")], ...seats]));
   };
   what.addEventListener("change", fit);
   fit();
   const make = el("button", {
     type: "submit",
     class: items.length ? "" : "main",
-    text: say("calendar.make"),
+    text: translate("calendar.make"),
   });
   const send = async () => {
     const wanted = { space_id: what.value || null, seat_id: seat.value || null };
     const there = items.some((each) => each.space_id === wanted.space_id && each.seat_id === wanted.seat_id);
-    if (there && !(await confirmDialog(say("calendar.another"), { confirm: say("calendar.make") }))) return;
-    const { id } = (await ask("POST", PATH, { body: { ...wanted, names: names.checked } })).body;
+    if (
+      there &&
+      !(await confirmDialog(translate("calendar.another"), { confirm: translate("calendar.make") }))
+    )
+      return;
+    const { id } = (await apiRequest("POST", PATH, { body: { ...wanted, names: names.checked } })).body;
     await load(body);
     body.querySelector(`[data-calendar="${CSS.escape(id)}"] input`)?.focus();
   };
@@ -138,7 +150,7 @@ function maker(body, items) {
   return el(
     "form",
     { class: "row", on: { submit } },
-    labelled(say("calendar.what"), what),
+    labelled(translate("calendar.what"), what),
     where,
     whose,
     make,
@@ -152,10 +164,10 @@ function maker(body, items) {
 async function copyText(text, field) {
   try {
     await navigator.clipboard.writeText(text);
-    toast(say("calendar.copied"));
+    toast(translate("calendar.copied"));
   } catch {
     field.focus();
     field.select();
-    toast(say("calendar.copyYourself"));
+    toast(translate("calendar.copyYourself"));
   }
 }

@@ -1,10 +1,10 @@
 // The history as a file for spreadsheets: RFC 4180 in UTF-8, one row for a booking, with the filters that
 // stand above the list. Programs read these files, so their headings and statuses have texts of their own, which never change.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { csvOf } from "../../lib/csv.js";
 import { saveFile } from "../../lib/download.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 
@@ -16,7 +16,7 @@ const COLUMNS = {
   starts_at: (each) => each.starts_at,
   ends_at: (each) => each.ends_at,
   timezone: (each) => each.timezone,
-  status: (each) => say(`history.csv.${each.status}`),
+  status: (each) => translate(`history.csv.${each.status}`),
   created_at: (each) => each.created_at,
   cancelled_at: (each) => each.cancelled_at || "",
   id: (each) => each.id,
@@ -30,11 +30,11 @@ export async function saveCsv(query) {
   const items = [];
   for (let next = ""; next !== null && items.length < MAX_ROWS; ) {
     if (next) asked.set("cursor", next);
-    const { body } = await ask("GET", `/history?${asked}`);
+    const { body } = await apiRequest("GET", `/history?${asked}`);
     items.push(...body.items);
     next = body.next;
     if (next && items.length >= MAX_ROWS)
-      toast(say("history.csvCut", { count: items.length }), { kind: "bad" });
+      toast(translate("history.csvCut", { count: items.length }), { kind: "bad" });
   }
   saveTable(
     Object.fromEntries(Object.entries(COLUMNS).map(([name, of]) => [`history.column.${name}`, of])),
@@ -46,6 +46,6 @@ export async function saveCsv(query) {
 /** Hand items over as a table; `columns` are functions by the keys of their names. */
 export function saveTable(columns, items, name) {
   const rows = items.map((each) => Object.values(columns).map((of) => of(each)));
-  saveFile(csvOf([Object.keys(columns).map((key) => say(key)), ...rows]), "text/csv", name);
-  toast(say("history.csvSaved", { count: items.length }));
+  saveFile(csvOf([Object.keys(columns).map((key) => translate(key)), ...rows]), "text/csv", name);
+  toast(translate("history.csvSaved", { count: items.length }));
 }

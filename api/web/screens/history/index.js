@@ -5,18 +5,18 @@
 // something happens, what is shown is read again up to where one has got. What became of a booking is asked
 // when somebody opens it.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { chip, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el, icon } from "../../lib/dom.js";
 import { followOwn, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { note } from "../../lib/route.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { dateOf, dayName, foreignZone, hoursName } from "../../lib/time.js";
 import { busy, empty, problemText, toast } from "../../lib/ui.js";
 import { calendarCard } from "./calendar.js";
 import { saveCsv } from "./csv.js";
-import { storyOf } from "./story.js";
+import { showTimeline } from "./timeline.js";
 
 const PAGE = 25;
 const MAX_PAGE = 200; // the most that a node gives at once
@@ -45,15 +45,15 @@ async function show(container, parameters) {
     "button",
     { type: "button", on: { click: () => busy(csv, () => saveCsv(query(view))) } },
     icon("download"),
-    say("history.csv"),
+    translate("history.csv"),
   );
   const bar = el("form", {
     class: "row no-print",
-    "aria-label": say("history.filters"),
+    "aria-label": translate("history.filters"),
     on: { submit: (event) => event.preventDefault() },
   });
   container.append(
-    el("header", { class: "view-head" }, el("h1", { text: say("history.title") }), csv),
+    el("header", { class: "view-head" }, el("h1", { text: translate("history.title") }), csv),
     bar,
     view.list,
     calendarCard(),
@@ -104,18 +104,18 @@ function drawFilters(view, bar, all) {
   };
   bar.append(
     labelled(
-      say("history.status"),
+      translate("history.status"),
       choice("status", [
-        ["", say("history.any")],
-        ...Object.keys(STATES).map((each) => [each, say(`history.${each}`)]),
+        ["", translate("history.any")],
+        ...Object.keys(STATES).map((each) => [each, translate(`history.${each}`)]),
       ]),
     ),
     labelled(
-      say("history.space"),
-      choice("space_id", [["", say("history.anySpace")], ...all.map((each) => [each.id, each.name])]),
+      translate("history.space"),
+      choice("space_id", [["", translate("history.anySpace")], ...all.map((each) => [each.id, each.name])]),
     ),
-    labelled(say("history.from"), day("from")),
-    labelled(say("history.to"), day("to")),
+    labelled(translate("history.from"), day("from")),
+    labelled(translate("history.to"), day("to")),
   );
 }
 
@@ -136,7 +136,7 @@ async function read(view, more, fresh = false) {
   asked.set("limit", String(limit));
   if (more) asked.set("cursor", view.next);
   try {
-    const { body } = await ask("GET", `/history?${asked}`);
+    const { body } = await apiRequest("GET", `/history?${asked}`);
     if (view.stopped || turn !== view.turn) return;
     view.items = more ? [...view.items, ...body.items] : body.items;
     view.next = body.next;
@@ -160,8 +160,8 @@ function draw(view, focused) {
       role: "status",
       text:
         view.items.length || !view.next
-          ? say("history.shown", { count: view.items.length })
-          : say("history.keepLooking"),
+          ? translate("history.shown", { count: view.items.length })
+          : translate("history.keepLooking"),
     }),
   );
   if (rows.length)
@@ -175,15 +175,15 @@ function draw(view, focused) {
   else if (!view.next)
     view.list.append(
       empty(
-        say(Object.values(view.filter).some(Boolean) ? "history.noneSuch" : "history.none"),
-        el("a", { class: "button main", href: "#/book", text: say("mine.book") }),
+        translate(Object.values(view.filter).some(Boolean) ? "history.noneSuch" : "history.none"),
+        el("a", { class: "button main", href: "#/book", text: translate("mine.book") }),
       ),
     );
   if (view.next) {
     const more = el("button", {
       type: "button",
       class: "more no-print",
-      text: say("history.more"),
+      text: translate("history.more"),
       on: { click: () => busy(more, () => read(view, true)) },
     });
     view.list.append(more);
@@ -199,7 +199,7 @@ function draw(view, focused) {
 function row(booking, open) {
   const [kind, glyph] = STATES[booking.status];
   const space = spaceOf(booking.space_id);
-  const story = el("div", { class: "story" });
+  const timeline = el("div", { class: "story" });
   const box = el(
     "details",
     { data: { booking: booking.id }, open },
@@ -221,15 +221,15 @@ function row(booking, open) {
         el("strong", { text: booking.seat_label }),
         el("span", { text: space?.name || booking.space_id }),
       ),
-      chip(kind, glyph, say(`history.${booking.status}`)),
+      chip(kind, glyph, translate(`history.${booking.status}`)),
     ),
-    story,
+    timeline,
   );
-  const tell = () => {
-    if (box.open && !story.childElementCount) storyOf(booking, story);
+  const announce = () => {
+    if (box.open && !timeline.childElementCount) showTimeline(booking, timeline);
   };
-  box.addEventListener("toggle", tell);
-  if (open) tell();
+  box.addEventListener("toggle", announce);
+  if (open) announce();
   return box;
 }
 

@@ -1,11 +1,11 @@
 // Making an account where not everybody may: with an invitation, which a link brings along, or by having one
 // mailed.
 
-import { askProven, register } from "../../lib/accounts.js";
-import { ask } from "../../lib/api.js";
+import { register, requestWithProof } from "../../lib/accounts.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { apiLanguage, say } from "../../lib/i18n.js";
+import { apiLanguage, translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { nameOf, user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
@@ -17,8 +17,8 @@ const MAX_NAMED = 3; // spaces
 
 function show(container, { invitation = "" }) {
   const body = el("div", { class: "panels" });
-  container.append(el("h1", { text: say("join.title") }), body);
-  if (user()) body.append(card("join", nameOf(user()), el("p", { text: say("join.already") })));
+  container.append(el("h1", { text: translate("join.title") }), body);
+  if (user()) body.append(card("join", nameOf(user()), el("p", { text: translate("join.already") })));
   else if (invitation) body.append(accountCard(invitation));
   else load(body);
 }
@@ -26,11 +26,12 @@ function show(container, { invitation = "" }) {
 async function load(body) {
   clear(body).append(placeholder(1));
   try {
-    const { registration, invitation_by_mail: byMail } = (await ask("GET", "/api/v1/auth/options")).body;
+    const { registration, invitation_by_mail: byMail } = (await apiRequest("GET", "/api/v1/auth/options"))
+      .body;
     clear(body).append(
       byMail ? mailCard() : "",
       registration === "closed"
-        ? card("join", say("join.closed"), el("p", { text: say("join.closedHint") }))
+        ? card("join", translate("join.closed"), el("p", { text: translate("join.closedHint") }))
         : codeCard(),
     );
   } catch (problem) {
@@ -50,11 +51,11 @@ function accountCard(invitation) {
   });
   const name = el("input", { name: "display_name", maxlength: 100, autocomplete: "name" });
   const password = passwordField("new-password", { name: "new", minlength: 8, maxlength: 128 });
-  const place = el("p", { class: "quiet", text: say("join.hint") });
+  const place = el("p", { class: "quiet", text: translate("join.hint") });
   spaces().then(
     (all) => {
       if (all.length)
-        place.textContent = say("join.hintAt", {
+        place.textContent = translate("join.hintAt", {
           spaces: all
             .slice(0, MAX_NAMED)
             .map((each) => each.name)
@@ -65,21 +66,21 @@ function accountCard(invitation) {
   );
   return formCard(
     "join",
-    say("join.invited"),
+    translate("join.invited"),
     [
       place,
-      labelled(say("app.fullNameOptional"), name),
-      labelled(say("app.login"), login),
+      labelled(translate("app.fullNameOptional"), name),
+      labelled(translate("app.login"), login),
       labelled(
-        say("app.newPassword"),
+        translate("app.newPassword"),
         password.field,
-        el("span", { class: "quiet", text: say("account.rule") }),
+        el("span", { class: "quiet", text: translate("account.rule") }),
       ),
     ],
-    say("app.register"),
+    translate("app.register"),
     async () => {
       await register(login.value, password.value(), name.value, invitation);
-      toast(say("app.registered", { login: nameOf(user()) }));
+      toast(translate("app.registered", { login: nameOf(user()) }));
       go("book");
     },
   );
@@ -95,13 +96,18 @@ function mailCard() {
   });
   const made = formCard(
     "by-mail",
-    say("join.byMail"),
-    [el("p", { class: "quiet", text: say("join.byMailHint") }), labelled(say("messages.address"), address)],
-    say("join.send"),
+    translate("join.byMail"),
+    [
+      el("p", { class: "quiet", text: translate("join.byMailHint") }),
+      labelled(translate("messages.address"), address),
+    ],
+    translate("join.send"),
     async () => {
       const body = { address: address.value.trim(), language: apiLanguage() };
-      await askProven("/api/v1/auth/invitation", body);
-      clear(made).append(el("p", { role: "status", text: say("join.sent", { address: body.address }) }));
+      await requestWithProof("/api/v1/auth/invitation", body);
+      clear(made).append(
+        el("p", { role: "status", text: translate("join.sent", { address: body.address }) }),
+      );
     },
   );
   return made;
@@ -111,9 +117,9 @@ function codeCard() {
   const code = el("input", { name: "invitation", required: true, autocomplete: "off", spellcheck: "false" });
   return formCard(
     "by-code",
-    say("join.byCode"),
-    [el("p", { class: "quiet", text: say("join.byCodeHint") }), labelled(say("join.code"), code)],
-    say("join.next"),
+    translate("join.byCode"),
+    [el("p", { class: "quiet", text: translate("join.byCodeHint") }), labelled(translate("join.code"), code)],
+    translate("join.next"),
     async () => {
       // People paste the whole link as well.
       go("join", { invitation: code.value.trim().split("invitation=").pop() });

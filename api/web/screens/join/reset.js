@@ -1,9 +1,9 @@
 // A forgotten password: ask for a link by mail, and choose another one by that link.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { card, labelled, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { needLogIn } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
@@ -12,7 +12,7 @@ import { formCard } from "./form.js";
 
 const PATH = "/api/v1/auth/reset";
 
-function askCard() {
+function resetRequestCard() {
   const login = el("input", {
     name: "username",
     required: true,
@@ -23,12 +23,12 @@ function askCard() {
   });
   const made = formCard(
     "reset",
-    say("reset.ask"),
-    [el("p", { class: "quiet", text: say("reset.askHint") }), labelled(say("app.login"), login)],
-    say("join.send"),
+    translate("reset.ask"),
+    [el("p", { class: "quiet", text: translate("reset.askHint") }), labelled(translate("app.login"), login)],
+    translate("join.send"),
     async () => {
-      await ask("POST", PATH, { body: { login: login.value }, signed: false });
-      clear(made).append(el("p", { role: "status", text: say("reset.asked") }));
+      await apiRequest("POST", PATH, { body: { login: login.value }, signed: false });
+      clear(made).append(el("p", { role: "status", text: translate("reset.asked") }));
     },
   );
   return made;
@@ -37,10 +37,12 @@ function askCard() {
 /** The form only where a mail can be sent. */
 async function offerLink(body) {
   try {
-    const options = (await ask("GET", "/api/v1/auth/options", { signed: false })).body;
+    const options = (await apiRequest("GET", "/api/v1/auth/options", { signed: false })).body;
     const instead = options.passwords ? "reset.noMail" : "reset.noPasswords";
     clear(body).append(
-      options.password_by_mail ? askCard() : card("reset", say("reset.ask"), el("p", { text: say(instead) })),
+      options.password_by_mail
+        ? resetRequestCard()
+        : card("reset", translate("reset.ask"), el("p", { text: translate(instead) })),
     );
   } catch (problem) {
     clear(body).append(trouble(problem, () => offerLink(body)));
@@ -51,18 +53,21 @@ function chooseCard(code) {
   const password = passwordField("new-password", { name: "new", minlength: 8, maxlength: 128 });
   return formCard(
     "reset",
-    say("reset.title"),
+    translate("reset.title"),
     [
       labelled(
-        say("app.newPassword"),
+        translate("app.newPassword"),
         password.field,
-        el("span", { class: "quiet", text: say("account.rule") }),
+        el("span", { class: "quiet", text: translate("account.rule") }),
       ),
     ],
-    say("account.change"),
+    translate("account.change"),
     async () => {
-      await ask("POST", `${PATH}/confirm`, { body: { code, new_password: password.value() }, signed: false });
-      toast(say("reset.done"));
+      await apiRequest("POST", `${PATH}/confirm`, {
+        body: { code, new_password: password.value() },
+        signed: false,
+      });
+      toast(translate("reset.done"));
       go("book");
       needLogIn().catch(() => {});
     },
@@ -76,7 +81,7 @@ export default {
   hidden: true,
   async show(container, { code = "" }) {
     const body = el("div", { class: "panels" });
-    container.append(el("h1", { text: say("reset.title") }), body);
+    container.append(el("h1", { text: translate("reset.title") }), body);
     if (code) body.append(chooseCard(code));
     else await offerLink(body);
   },

@@ -2,7 +2,7 @@
 // Also asks before one that another site has begun.
 
 import { el } from "../../lib/dom.js";
-import { knows, say } from "../../lib/i18n.js";
+import { knows, translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 
 const PASSING = ["provider-unavailable", "unavailable"];
@@ -19,17 +19,17 @@ function show(container, { problem = "", provider = "", confirm = "", next = "" 
   const action = confirm ? "app.logIn" : "parts.again";
   if (confirm && !start) location.replace(next.startsWith("#/") ? next : "#/book");
   container.append(
-    el("h1", { text: say("sso.title") }),
+    el("h1", { text: translate("sso.title") }),
     el(
       "div",
       { class: "empty", role: "alert" },
-      el("p", { text: say(confirm ? "sso.confirm" : failure) }),
-      again ? el("p", { text: say("sso.retrying") }) : null,
+      el("p", { text: translate(confirm ? "sso.confirm" : failure) }),
+      again ? el("p", { text: translate("sso.retrying") }) : null,
       el("a", {
         class: "button main",
         href: start ? `${start}?next=${encodeURIComponent(next)}` : "#/account",
         referrerpolicy: "origin",
-        text: say(start ? action : "account.title"),
+        text: translate(start ? action : "account.title"),
       }),
     ),
   );

@@ -3,7 +3,7 @@
 import { logOut } from "../../lib/accounts.js";
 import { mayLeave, menu } from "../../lib/dialog.js";
 import { clear, el, icon } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
 
@@ -15,7 +15,7 @@ export function accountMenu(entries, themeButton) {
       type: "button",
       class: "quiet",
       id: "account",
-      "aria-label": `${say("app.account")}: ${nameOf(user())}`,
+      "aria-label": `${translate("app.account")}: ${nameOf(user())}`,
     },
     icon("user"),
     el("span", { id: "who", text: nameOf(user()) }),
@@ -30,7 +30,7 @@ export function accountMenu(entries, themeButton) {
       on: { click: (event) => busy(event.currentTarget, leave) },
     },
     icon("logout"),
-    say("app.logOut"),
+    translate("app.logOut"),
   );
   const panel = el(
     "div",
@@ -41,12 +41,12 @@ export function accountMenu(entries, themeButton) {
     out,
   );
   const link = ([view, kind, drawing]) =>
-    el("a", { class: `button quiet ${kind}`, href: `#/${view.path}` }, icon(drawing), say(view.title));
+    el("a", { class: `button quiet ${kind}`, href: `#/${view.path}` }, icon(drawing), translate(view.title));
   return menu(button, panel, { onOpen: () => clear(own).append(...entries().map(link)) });
 }
 
 async function leave() {
   if (!(await mayLeave())) return;
   await logOut();
-  toast(say("app.bye"));
+  toast(translate("app.bye"));
 }

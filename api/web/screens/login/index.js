@@ -2,10 +2,10 @@
 // somebody is needed.
 
 import { logIn, register } from "../../lib/accounts.js";
-import { ask, factors } from "../../lib/api.js";
+import { apiRequest, factors } from "../../lib/api.js";
 import { dialog } from "../../lib/dialog.js";
 import { el, find } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { others } from "../../lib/others.js";
 import { go } from "../../lib/route.js";
 import { Dismissed, isRemembered, nameOf, remember, user } from "../../lib/session.js";
@@ -19,7 +19,8 @@ const MAX_PASSWORD = 128;
 /** Whether everybody may make an account, with nothing but a login and a password. */
 async function isOpen() {
   try {
-    const { registration, invitation_by_mail: byMail } = (await ask("GET", "/api/v1/auth/options")).body;
+    const { registration, invitation_by_mail: byMail } = (await apiRequest("GET", "/api/v1/auth/options"))
+      .body;
     return registration === "open" && !byMail;
   } catch (problem) {
     if (problem.status === 404) return true; // a member that is not upgraded yet
@@ -54,7 +55,7 @@ export function openLogIn(reason = "") {
       maxlength: MAX_PASSWORD,
     });
     const name = el("input", { name: "display_name", maxlength: 100, autocomplete: "name" });
-    const nameLabel = el("label", {}, el("span", { text: say("app.fullNameOptional") }), name);
+    const nameLabel = el("label", {}, el("span", { text: translate("app.fullNameOptional") }), name);
     const keep = el("input", {
       type: "checkbox",
       name: "remember",
@@ -64,7 +65,7 @@ export function openLogIn(reason = "") {
     const why = reason && el("p");
     const wrong = el("p", { class: "bad", role: "alert", hidden: true });
     const passwordLabel = el("span");
-    const rule = el("p", { class: "quiet", text: say("app.passwordRule") });
+    const rule = el("p", { class: "quiet", text: translate("app.passwordRule") });
     const visible = el("input", {
       type: "checkbox",
       on: {
@@ -93,7 +94,7 @@ export function openLogIn(reason = "") {
     const forgot = el("button", {
       type: "button",
       class: "quiet",
-      text: say("app.forgot"),
+      text: translate("app.forgot"),
       on: {
         click: () => {
           box.close();
@@ -103,7 +104,7 @@ export function openLogIn(reason = "") {
     });
     const passkey = el("button", {
       type: "button",
-      text: say("app.passkey"),
+      text: translate("app.passkey"),
       on: { click: () => busy(passkey, () => enter(byFactor())) },
     });
     const form = el(
@@ -120,19 +121,19 @@ export function openLogIn(reason = "") {
         },
       },
       why,
-      el("label", {}, el("span", { text: say("app.login") }), login),
+      el("label", {}, el("span", { text: translate("app.login") }), login),
       el("label", {}, passwordLabel, password),
-      el("label", { class: "tick" }, visible, say("app.showPassword")),
+      el("label", { class: "tick" }, visible, translate("app.showPassword")),
       rule,
       nameLabel,
-      el("label", { class: "tick" }, keep, say("app.remember")),
+      el("label", { class: "tick" }, keep, translate("app.remember")),
       wrong,
       submit,
       turn,
       forgot,
     );
-    const box = dialog({ title: say("app.welcome"), content: form });
-    ask("GET", "/api/v1/auth/options").then(
+    const box = dialog({ title: translate("app.welcome"), content: form });
+    apiRequest("GET", "/api/v1/auth/options").then(
       ({ body: { providers = [], passwords = true, passkey_host: host } }) => {
         const next = encodeURIComponent(location.hash.replace(/^#.sso.*/, ""));
         for (const { id, name } of providers)
@@ -141,7 +142,7 @@ export function openLogIn(reason = "") {
               class: "button main",
               href: `/api/v1/auth/oidc/${id}/start?next=${next}${sessionStorage.fresh ?? ""}`,
               referrerpolicy: "origin", // tells `public_url` that a member's page has begun this
-              text: say("app.logInWith", { name }),
+              text: translate("app.logInWith", { name }),
             }),
           );
         if (`.${location.hostname}`.endsWith(`.${host}`)) submit.after(passkey);
@@ -151,11 +152,11 @@ export function openLogIn(reason = "") {
     );
 
     function draw() {
-      find(box, "h2").textContent = say(registering ? "app.welcomeNew" : "app.welcome");
-      submit.textContent = say(registering ? "app.register" : "app.logIn");
-      turn.textContent = say(registering ? "app.haveAccount" : "app.noAccount");
-      if (why) why.textContent = say(registering ? `${reason}-new` : reason);
-      passwordLabel.textContent = say(registering ? "app.newPassword" : "app.password");
+      find(box, "h2").textContent = translate(registering ? "app.welcomeNew" : "app.welcome");
+      submit.textContent = translate(registering ? "app.register" : "app.logIn");
+      turn.textContent = translate(registering ? "app.haveAccount" : "app.noAccount");
+      if (why) why.textContent = translate(registering ? `${reason}-new` : reason);
+      passwordLabel.textContent = translate(registering ? "app.newPassword" : "app.password");
       password.autocomplete = registering ? "new-password" : "current-password";
       password.minLength = registering ? MIN_PASSWORD : 1;
       rule.hidden = !registering;
@@ -180,7 +181,7 @@ export function openLogIn(reason = "") {
         return;
       }
       done = true;
-      if (registering) toast(say("app.registered", { login: nameOf(user()) }));
+      if (registering) toast(translate("app.registered", { login: nameOf(user()) }));
       box.close();
     }
 

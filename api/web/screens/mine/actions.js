@@ -1,9 +1,9 @@
 // What the buttons of My bookings do: check in, change desks, cancel one booking or the rest of its series.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { apiLanguage, say } from "../../lib/i18n.js";
+import { apiLanguage, translate } from "../../lib/i18n.js";
 import { placeName } from "../../lib/spaces.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
@@ -17,10 +17,10 @@ export const path = (booking, what) => `/api/v1/bookings/${encodeURIComponent(bo
 
 export function checkIn(view, booking, button) {
   return act(view, button, async () => {
-    await ask("POST", path(booking, "checkin"), { body: {} });
+    await apiRequest("POST", path(booking, "checkin"), { body: {} });
     // A booking from before check-in was asked for has no line of it in its history.
     view.here.add(booking.id);
-    toast(say("mine.checkInDone"));
+    toast(translate("mine.checkInDone"));
   });
 }
 
@@ -34,13 +34,13 @@ export function takeAnother(view, booking, button) {
       slots: String(slotsOf(booking) || 1),
       booking_id: booking.id,
     });
-    const { items } = (await ask("GET", `/api/v1/suggestions?${asked}`)).body;
+    const { items } = (await apiRequest("GET", `/api/v1/suggestions?${asked}`)).body;
     if (!items.length) {
-      toast(say("mine.noOther"), { kind: "bad" });
+      toast(translate("mine.noOther"), { kind: "bad" });
       return;
     }
-    const { body } = await ask("POST", path(booking, "move"), { body: { seat_id: items[0].seat_id } });
-    toast(say("mine.moved", { what: placeName(body) }));
+    const { body } = await apiRequest("POST", path(booking, "move"), { body: { seat_id: items[0].seat_id } });
+    toast(translate("mine.moved", { what: placeName(body) }));
   });
 }
 
@@ -54,15 +54,15 @@ export function laterOf(view, booking) {
   return later ? { id: series.record.id, later } : null;
 }
 
-export async function giveBack(view, booking, button) {
+export async function cancelBooking(view, booking, button) {
   const series = laterOf(view, booking);
-  const choice = series ? await askWhich(booking, series.later) : "one";
-  if (series && choice === "rest") await giveBackRest(view, series.id, booking, button);
-  if (choice === "one") await giveBackOne(view, booking, button);
+  const choice = series ? await promptForScope(booking, series.later) : "one";
+  if (series && choice === "rest") await cancelRest(view, series.id, booking, button);
+  if (choice === "one") await cancelOne(view, booking, button);
 }
 
 /** "one", "rest", or null: neither. */
-function askWhich(booking, later) {
+function promptForScope(booking, later) {
   return new Promise((resolve) => {
     let choice = null;
     const choose = (text, kind, chosen) => ({
@@ -73,25 +73,25 @@ function askWhich(booking, later) {
       },
     });
     const actions = [
-      choose(say("mine.keep"), "", null),
-      choose(say("mine.thisAndLater", { count: later + 1 }), "danger", "rest"),
-      choose(say("mine.onlyThis"), "danger", "one"),
+      choose(translate("mine.keep"), "", null),
+      choose(translate("mine.thisAndLater", { count: later + 1 }), "danger", "rest"),
+      choose(translate("mine.onlyThis"), "danger", "one"),
     ];
     dialog({
-      title: say("mine.whichTitle"),
+      title: translate("mine.whichTitle"),
       content: el("p", { text: placeName(booking) }),
       actions,
     }).addEventListener("close", () => resolve(choice));
   });
 }
 
-function giveBackOne(view, booking, button) {
+function cancelOne(view, booking, button) {
   return act(view, button, async () => {
-    const { body } = await ask("POST", path(booking, "cancel"), { body: {} });
+    const { body } = await apiRequest("POST", path(booking, "cancel"), { body: {} });
     const slots = slotsOf(body);
     const again = slots && Date.parse(body.starts_at) > Date.now(); // what has begun cannot be booked
-    toast(say("mine.cancelled", { what: placeName(body) }), {
-      actions: again ? [{ text: say("mine.takeBack"), act: () => takeAgain(view, body, slots) }] : [],
+    toast(translate("mine.cancelled", { what: placeName(body) }), {
+      actions: again ? [{ text: translate("mine.takeBack"), act: () => takeAgain(view, body, slots) }] : [],
     });
   });
 }
@@ -103,26 +103,26 @@ async function takeAgain(view, booking, slots) {
   const attendees = (booking.attendees ?? []).filter((each) => each.status === "invited").map(inviteeOf);
   if (attendees.length) Object.assign(texts, { attendees, language: apiLanguage() });
   try {
-    await ask("POST", "/api/v1/bookings", { body: { space_id, seat_id, starts_at, slots, ...texts } });
-    toast(say("mine.takenAgain", { what: placeName(booking) }));
+    await apiRequest("POST", "/api/v1/bookings", { body: { space_id, seat_id, starts_at, slots, ...texts } });
+    toast(translate("mine.takenAgain", { what: placeName(booking) }));
   } catch (problem) {
     const gone = ["seat-taken", "out-of-service"].includes(problem.code);
-    toast(gone ? say("mine.goneMeanwhile", { what: placeName(booking) }) : problemText(problem), {
+    toast(gone ? translate("mine.goneMeanwhile", { what: placeName(booking) }) : problemText(problem), {
       kind: "bad",
     });
   }
   await view.reload();
 }
 
-function giveBackRest(view, seriesId, booking, button) {
+function cancelRest(view, seriesId, booking, button) {
   return act(view, button, async () => {
-    const { body } = await ask("POST", `/api/v1/series/${encodeURIComponent(seriesId)}/cancel`, {
+    const { body } = await apiRequest("POST", `/api/v1/series/${encodeURIComponent(seriesId)}/cancel`, {
       body: { from_booking_id: booking.id },
     });
     const kept = body.kept.length;
     toast(
-      say("mine.cancelledMany", { count: body.cancelled.length }) +
-        (kept ? ` ${say("mine.kept", { count: kept })}` : ""),
+      translate("mine.cancelledMany", { count: body.cancelled.length }) +
+        (kept ? ` ${translate("mine.kept", { count: kept })}` : ""),
       { kind: kept ? "bad" : "ok" },
     );
   });

@@ -1,9 +1,9 @@
 // A member's fixed desks in My bookings. Giving days away and taking them back is shared with the front desk.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { chip } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { labelOf, spaceOf } from "../../lib/spaces.js";
 import { dayName, daysAfter, inWords, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
@@ -12,7 +12,7 @@ import { button, field, form } from "../admin/forms.js";
 export const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 const A_MONDAY = "2024-01-01";
 
-export const words = (key, values) => say(`assignments.${key}`, values);
+export const words = (key, values) => translate(`assignments.${key}`, values);
 
 export const pathOf = ({ space_id: space, id = "" }) =>
   `/api/v1/spaces/${encodeURIComponent(space)}/assignments${id && `/${encodeURIComponent(id)}`}`;
@@ -53,10 +53,15 @@ export async function giveAway(assignment, date = "") {
     title: words("giveAway"),
     content: [
       el("p", { text: words("giveAwayHint", { seat: labelOf(assignment.space_id, assignment.seat_id) }) }),
-      el("div", { class: "desk-pair" }, field(say("mine.awayFrom"), first), field(say("mine.awayTo"), last)),
+      el(
+        "div",
+        { class: "desk-pair" },
+        field(translate("mine.awayFrom"), first),
+        field(translate("mine.awayTo"), last),
+      ),
     ],
     send: words("giveAway"),
-    work: () => ask("POST", `${pathOf(assignment)}/release`, { body: dates() }),
+    work: () => apiRequest("POST", `${pathOf(assignment)}/release`, { body: dates() }),
   });
   if (given) toast(words("givenAway", { dates: datesText(dates()) }));
 }
@@ -66,7 +71,7 @@ export async function releaseAll(assignments, from, last) {
   for (const each of assignments) {
     const first = [from, todayIn(each)].sort()[1];
     if (first > last) continue;
-    await ask("POST", `${pathOf(each)}/release`, { body: { first, last } }).catch((problem) => {
+    await apiRequest("POST", `${pathOf(each)}/release`, { body: { first, last } }).catch((problem) => {
       if (problem.code !== "not-assigned") throw problem;
     });
   }
@@ -90,7 +95,7 @@ export function releasedList(assignment, again) {
   const row = ({ first, last, isBooked }) => {
     const dates = datesText({ first, last });
     const takeBack = async () => {
-      await ask("POST", `${pathOf(assignment)}/reclaim`, { body: { first, last } }).finally(again);
+      await apiRequest("POST", `${pathOf(assignment)}/reclaim`, { body: { first, last } }).finally(again);
       toast(words("takenBack", { dates }));
     };
     return el(
@@ -140,7 +145,7 @@ export function assignmentsSection(view, assignments) {
 
 /** The user's days at their fixed desks on some dates, each in the form of a booking that has `fixed` set. */
 export async function fixedDays(dates) {
-  const answer = await ask("GET", "/api/v1/assignments").catch(() => null); // the bookings are shown anyway
+  const answer = await apiRequest("GET", "/api/v1/assignments").catch(() => null); // the bookings are shown anyway
   const isAmong = (date) => (each) => each.first <= date && date <= each.last;
   const pages = new Map();
   const dayOf = async ({ id, space_id, seat_id, from, until, weekdays, released }, date) => {
@@ -148,7 +153,7 @@ export async function fixedDays(dates) {
     if (date < from || date > (until ?? date) || !weekdays.includes(weekday) || released.some(isAmong(date)))
       return [];
     const path = `/api/v1/spaces/${encodeURIComponent(space_id)}/availability?date=${date}`;
-    if (!pages.has(path)) pages.set(path, ask("GET", path));
+    if (!pages.has(path)) pages.set(path, apiRequest("GET", path));
     const { slots, seats } = (await pages.get(path)).body;
     const seat = seats.find((each) => each.id === seat_id);
     const own = slots.filter((_, at) => ["mine", "past"].includes(seat?.slots[at]));

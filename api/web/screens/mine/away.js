@@ -1,10 +1,10 @@
 // Days off: all that one has on some days is given up at once, and so are one's places in lines.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { labelled } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { releaseAll } from "./assignments.js";
 
@@ -14,17 +14,25 @@ export function openAway(done, assignments = []) {
   const [first, last] = [day(), day()];
   const notice = el("p", { class: "problem", role: "alert" });
   const opened = dialog({
-    title: say("mine.awayTitle"),
+    title: translate("mine.awayTitle"),
     guarded: true,
     content: el(
       "div",
       { class: "stack" },
-      el("p", { text: say("mine.awayHint") }),
-      assignments.length > 0 && el("p", { text: say("assignments.awayHint") }),
-      el("div", { class: "row" }, labelled(say("mine.awayFrom"), first), labelled(say("mine.awayTo"), last)),
+      el("p", { text: translate("mine.awayHint") }),
+      assignments.length > 0 && el("p", { text: translate("assignments.awayHint") }),
+      el(
+        "div",
+        { class: "row" },
+        labelled(translate("mine.awayFrom"), first),
+        labelled(translate("mine.awayTo"), last),
+      ),
       notice,
     ),
-    actions: [{ text: say("mine.keep") }, { text: say("mine.awayDo"), kind: "danger", act: giveUp }],
+    actions: [
+      { text: translate("mine.keep") },
+      { text: translate("mine.awayDo"), kind: "danger", act: giveUp },
+    ],
   });
   const confirm = opened.querySelector("footer .danger");
   const look = () => {
@@ -37,14 +45,14 @@ export function openAway(done, assignments = []) {
 
   async function giveUp() {
     try {
-      const { body } = await ask("POST", "/api/v1/bookings/cancel-days", {
+      const { body } = await apiRequest("POST", "/api/v1/bookings/cancel-days", {
         body: { first: first.value, last: last.value },
       });
       await releaseAll(assignments, first.value, last.value);
       const kept = body.kept.length;
       toast(
-        say("mine.cancelledMany", { count: body.cancelled.length }) +
-          (kept ? ` ${say("mine.kept", { count: kept })}` : ""),
+        translate("mine.cancelledMany", { count: body.cancelled.length }) +
+          (kept ? ` ${translate("mine.kept", { count: kept })}` : ""),
         { kind: kept ? "bad" : "ok" },
       );
     } catch (problem) {

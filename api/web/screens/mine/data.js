@@ -1,6 +1,6 @@
 // What the screen of one's own bookings is drawn from: one reading of everything, as maps by id.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { isRemembered } from "../../lib/session.js";
 import { isLive, spaceOf, spaces } from "../../lib/spaces.js";
 
@@ -15,7 +15,7 @@ const EARLY_MS = 15 * 60_000; // before the start, from when on one can check in
 export async function allPages(path, maxPages = MAX_PAGES) {
   const items = [];
   for (let cursor = null, page = 0; page < maxPages; page += 1) {
-    const { body } = await ask(
+    const { body } = await apiRequest(
       "GET",
       `${path}${path.includes("?") ? "&" : "?"}limit=${PAGE}${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ""}`,
     );
@@ -27,7 +27,7 @@ export async function allPages(path, maxPages = MAX_PAGES) {
 }
 
 /** For whom one may book: [{id, login}]. */
-export const represented = async () => (await ask("GET", "/api/v1/me/deputies")).body.represents;
+export const represented = async () => (await apiRequest("GET", "/api/v1/me/deputies")).body.represents;
 
 /**
  * `bookings` in the order in which they begin; `series` by the id of each booking of one;
@@ -38,9 +38,9 @@ export async function loadMine(whose = "") {
   const [upcoming, series, waitlist, assignments] = await Promise.all([
     allPages(`/api/v1/bookings?when=upcoming${forWhom && `&${forWhom}`}`),
     allPages(`/api/v1/series?when=upcoming${forWhom && `&${forWhom}`}`),
-    ask("GET", `/api/v1/waitlist${forWhom && `?${forWhom}`}`),
+    apiRequest("GET", `/api/v1/waitlist${forWhom && `?${forWhom}`}`),
     // During an upgrade a node may not know this call yet.
-    ask("GET", `/api/v1/assignments${forWhom && `?${forWhom}`}`).catch((problem) => {
+    apiRequest("GET", `/api/v1/assignments${forWhom && `?${forWhom}`}`).catch((problem) => {
       if (problem.status !== 404) throw problem;
     }),
     spaces(),
@@ -100,7 +100,7 @@ async function addCheckIns(data) {
 
 /** Whether somebody has said that they are there, and the booking has kept its start since. */
 export async function isCheckedIn(id) {
-  const { body } = await ask("GET", `/api/v1/bookings/${encodeURIComponent(id)}/history`);
+  const { body } = await apiRequest("GET", `/api/v1/bookings/${encodeURIComponent(id)}/history`);
   const steps = body.items;
   const moved = steps.findLastIndex(
     (step, at) => step.kind === "moved" && step.starts_at !== steps[at - 1]?.starts_at,

@@ -10,7 +10,7 @@ import { onConnection } from "../../lib/api.js";
 import { placeholder, trouble } from "../../lib/components.js";
 import { clear, el, icon } from "../../lib/dom.js";
 import { followOwn, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { nameOf, user } from "../../lib/session.js";
 import { dateOf, nearMoment } from "../../lib/time.js";
@@ -43,21 +43,21 @@ function show(container) {
     whose: "", // another person's id while one looks after theirs
   };
   view.reload = () => reload(view);
-  view.title = el("h1", { tabindex: "-1", text: say("mine.title") });
+  view.title = el("h1", { tabindex: "-1", text: translate("mine.title") });
   view.body = el("div", { class: "mine" }, placeholder(3));
   const print = el(
     "button",
     { type: "button", class: "quiet", on: { click: () => window.print() } },
     icon("print"),
-    say("mine.print"),
+    translate("mine.print"),
   );
   const away = el("button", {
     type: "button",
     class: "quiet",
-    text: say("mine.away"),
+    text: translate("mine.away"),
     on: { click: () => openAway(() => reload(view), view.data?.assignments) },
   });
-  const week = el("a", { class: "button quiet", href: hash("mine/week"), text: say("mine.week") });
+  const week = el("a", { class: "button quiet", href: hash("mine/week"), text: translate("mine.week") });
   const whose = el("span", {});
   container.append(
     el(
@@ -91,7 +91,7 @@ function show(container) {
     onConnection((connection) => {
       if (view.offline && connection === "live") soon();
       view.offline = connection !== "live";
-      tellSince(view);
+      showSince(view);
     }),
   ];
   reload(view);
@@ -106,10 +106,10 @@ function show(container) {
 function chooser(view, people, away) {
   const select = el(
     "select",
-    { "aria-label": say("mine.whose") },
-    el("option", { value: "", text: say("mine.ofMine") }),
+    { "aria-label": translate("mine.whose") },
+    el("option", { value: "", text: translate("mine.ofMine") }),
     people.map((each) =>
-      el("option", { value: each.id, text: say("mine.ofOther", { login: nameOf(each) }) }),
+      el("option", { value: each.id, text: translate("mine.ofOther", { login: nameOf(each) }) }),
     ),
   );
   select.addEventListener("change", () => {
@@ -121,10 +121,10 @@ function chooser(view, people, away) {
 }
 
 /** From when the list is, while nobody can say how it is now. */
-function tellSince(view) {
+function showSince(view) {
   view.since.hidden = !view.offline || !view.data;
   if (view.since.hidden) return;
-  view.since.textContent = say("mine.since", { when: nearMoment(new Date(known.at).toISOString()) });
+  view.since.textContent = translate("mine.since", { when: nearMoment(new Date(known.at).toISOString()) });
 }
 
 async function reload(view) {
@@ -139,7 +139,7 @@ async function reload(view) {
       keepMine(known.user, data);
     }
     draw(view);
-    tellSince(view);
+    showSince(view);
   } catch (problem) {
     if (view.stopped || turn !== view.asked) return;
     if (!view.data) clear(view.body).append(trouble(problem, () => reload(view)));
@@ -155,7 +155,10 @@ function draw(view) {
   if (assignments.length) view.body.append(assignmentsSection(view, assignments));
   else if (!bookings.length && !waiting.length) {
     view.body.append(
-      empty(say("mine.empty"), el("a", { class: "button main", href: hash("book"), text: say("mine.book") })),
+      empty(
+        translate("mine.empty"),
+        el("a", { class: "button main", href: hash("book"), text: translate("mine.book") }),
+      ),
     );
   }
   for (const [day, list] of Map.groupBy(bookings.slice(0, view.shown), (each) => dateOf(each.starts_at))) {
@@ -178,7 +181,7 @@ function draw(view) {
       el("button", {
         type: "button",
         class: "more",
-        text: say("mine.more", { count: bookings.length - view.shown }),
+        text: translate("mine.more", { count: bookings.length - view.shown }),
         on: {
           click: () => {
             view.shown += SHOWN_AT_FIRST;
@@ -189,7 +192,7 @@ function draw(view) {
     );
   }
   if (view.data.cut)
-    view.body.append(el("p", { class: "quiet", text: say("mine.cut", { count: bookings.length }) }));
+    view.body.append(el("p", { class: "quiet", text: translate("mine.cut", { count: bookings.length }) }));
   if (waiting.length) view.body.append(waitingSection(view, waiting));
   view.seen = new Map(bookings.map((each) => [each.id, each.revision]));
   restoreFocus(view, held);

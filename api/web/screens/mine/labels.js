@@ -1,7 +1,7 @@
 // How one's own bookings are described: their day, length and zone.
 
 import { el } from "../../lib/dom.js";
-import { locale, say } from "../../lib/i18n.js";
+import { locale, translate } from "../../lib/i18n.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { dateOf, daysAfter, today } from "../../lib/time.js";
 
@@ -24,7 +24,7 @@ export function dayTitle(place) {
   const near = date === now ? "parts.today" : date === daysAfter(now, 1) ? "parts.tomorrow" : null;
   return [
     el("span", { text: name[0].toUpperCase() + name.slice(1) }),
-    near && el("span", { class: "near", text: say(near) }),
+    near && el("span", { class: "near", text: translate(near) }),
   ];
 }
 
@@ -37,7 +37,7 @@ export function slotsOf({ space_id: id, starts_at: from, ends_at: to }) {
 /** "1 h 30 min". */
 export function durationText(minutes) {
   const [hours, rest] = [Math.floor(minutes / 60), minutes % 60];
-  return [hours && say("parts.hours", { hours }), rest && say("parts.minutes", { minutes: rest })]
+  return [hours && translate("parts.hours", { hours }), rest && translate("parts.minutes", { minutes: rest })]
     .filter(Boolean)
     .join(" ");
 }

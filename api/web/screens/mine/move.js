@@ -5,11 +5,11 @@
 // decides: it moves the booking in one step or leaves it where it is, and only while nobody has changed it
 // since it was shown (If-Match). Undoing is another move.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { labelled, placeholder } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
 import { clear, el, find } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
@@ -83,16 +83,24 @@ export function openMove(booking, done, series = null) {
     "div",
     { class: "move" },
     el("p", { class: "quiet", text: placeName(booking) }),
-    el("div", { class: "row" }, labelled(say("mine.date"), form.date), labelled(say("mine.length"), length)),
+    el(
+      "div",
+      { class: "row" },
+      labelled(translate("mine.date"), form.date),
+      labelled(translate("mine.length"), length),
+    ),
     form.notice,
     form.choices,
     form.summary,
     form.cost?.node,
   );
   const opened = dialog({
-    title: say("mine.moveTitle"),
+    title: translate("mine.moveTitle"),
     content,
-    actions: [{ text: say("mine.stay") }, { text: say("mine.moveDo"), kind: "main", act: () => move(form) }],
+    actions: [
+      { text: translate("mine.stay") },
+      { text: translate("mine.moveDo"), kind: "main", act: () => move(form) },
+    ],
   });
   form.confirm = opened.querySelector("footer .main");
   form.confirm.disabled = true;
@@ -104,7 +112,7 @@ async function loadDay(form) {
   form.turn += 1;
   const { turn } = form;
   try {
-    const { body } = await ask(
+    const { body } = await apiRequest(
       "GET",
       `/api/v1/spaces/${encodeURIComponent(form.space.id)}/availability?date=${form.date.value}`,
     );
@@ -116,11 +124,11 @@ async function loadDay(form) {
   } catch (problem) {
     if (turn !== form.turn) return;
     clear(form.choices);
-    tell(form, problemText(problem));
+    showMessage(form, problemText(problem));
   }
 }
 
-function tell(form, text, ...more) {
+function showMessage(form, text, ...more) {
   clear(form.notice).append(el("p", { class: "problem", text }), ...more);
 }
 
@@ -165,16 +173,18 @@ function drawChoices(form) {
     form.seat = (seats.find((each) => each.id === form.booking.seat_id) || seats[0])?.id || null;
   clear(form.choices);
   if (form.unpayable.size)
-    form.choices.append(el("p", { class: "quiet", data: { unpayable: "" }, text: say("passes.unpayable") }));
+    form.choices.append(
+      el("p", { class: "quiet", data: { unpayable: "" }, text: translate("passes.unpayable") }),
+    );
   else if (!free.length)
     form.choices.append(
-      el("p", { class: "quiet", text: say(page.slots.length ? "mine.noneFree" : "mine.closedDay") }),
+      el("p", { class: "quiet", text: translate(page.slots.length ? "mine.noneFree" : "mine.closedDay") }),
     );
   if (free.length) {
     form.choices.append(
       chips(
         "move-time",
-        say("mine.time"),
+        translate("mine.time"),
         times
           .filter((each) => each.seats.length || !isPast(each.slot))
           .map(({ slot, seats: fitting }) => ({
@@ -190,7 +200,7 @@ function drawChoices(form) {
       ),
       chips(
         "move-seat",
-        say("mine.seat"),
+        translate("mine.seat"),
         seats.map((each) => ({ value: each.id, text: each.label })),
         form.seat,
         (value) => {
@@ -264,12 +274,12 @@ function drawSummary(form) {
     place && ["seat_id", "starts_at", "ends_at"].every((each) => place[each] === form.booking[each]);
   form.confirm.disabled = !place || same;
   const { seat_id, starts_at } = (!same && place) || {};
-  form.cost?.ask({ seat_id, starts_at, slots: form.slots, booking_id: form.booking.id });
+  form.cost?.update({ seat_id, starts_at, slots: form.slots, booking_id: form.booking.id });
   form.summary.textContent = !place
     ? ""
     : same
-      ? say("mine.same")
-      : say("mine.becomes", { what: placeName(place) });
+      ? translate("mine.same")
+      : translate("mine.becomes", { what: placeName(place) });
 }
 
 /** Whether the dialog may close. */
@@ -277,20 +287,20 @@ async function move(form) {
   const { booking, done } = form;
   const place = chosen(form);
   try {
-    const { body } = await ask("POST", movePath(booking), {
+    const { body } = await apiRequest("POST", movePath(booking), {
       body: { seat_id: place.seat_id, starts_at: place.starts_at, slots: form.slots },
       etag: `"${booking.revision}"`,
     });
     const slots = slotsOf(booking);
     const actions = slots
-      ? [{ text: say("mine.takeBack"), act: () => moveBack(booking, slots, body, done) }]
+      ? [{ text: translate("mine.takeBack"), act: () => moveBack(booking, slots, body, done) }]
       : [];
     if (form.series)
       actions.push({
-        text: say("mine.laterToo", { count: form.series.later }),
+        text: translate("mine.laterToo", { count: form.series.later }),
         act: () => busy(null, () => moveLater(form, body)),
       });
-    toast(say("mine.moved", { what: placeName(body) }), { actions });
+    toast(translate("mine.moved", { what: placeName(body) }), { actions });
     done();
     return true;
   } catch (problem) {
@@ -301,7 +311,7 @@ async function move(form) {
       return true;
     }
     const instead = (problem.body?.alternatives || []).map((each) => offer(form, each));
-    tell(form, problemText(problem), instead.length ? el("div", { class: "offers" }, instead) : "");
+    showMessage(form, problemText(problem), instead.length ? el("div", { class: "offers" }, instead) : "");
     await loadDay(form);
     return false;
   }
@@ -309,7 +319,7 @@ async function move(form) {
 
 /** The later ones of the series get the same seat, time of day and length; their days stay. */
 async function moveLater({ series, slots, done }, moved) {
-  const { body } = await ask("POST", `/api/v1/series/${encodeURIComponent(series.id)}/move`, {
+  const { body } = await apiRequest("POST", `/api/v1/series/${encodeURIComponent(series.id)}/move`, {
     body: {
       from_booking_id: moved.id,
       seat_id: moved.seat_id,
@@ -319,8 +329,8 @@ async function moveLater({ series, slots, done }, moved) {
   });
   const stayed = body.items.filter((each) => each.code !== "ok").length;
   toast(
-    say("mine.movedMany", { count: body.items.length - stayed }) +
-      (stayed ? ` ${say("mine.stayed", { count: stayed })}` : ""),
+    translate("mine.movedMany", { count: body.items.length - stayed }) +
+      (stayed ? ` ${translate("mine.stayed", { count: stayed })}` : ""),
     { kind: stayed ? "bad" : "ok" },
   );
   done();
@@ -344,15 +354,15 @@ function offer(form, place) {
 /** Put a booking back where it was, with as many slots as it had; `moved` is where it is now. */
 export async function moveBack({ id, seat_id, starts_at, ends_at, space_id }, slots, moved, done) {
   try {
-    const { body } = await ask("POST", movePath({ id }), {
+    const { body } = await apiRequest("POST", movePath({ id }), {
       body: { seat_id, starts_at, slots },
       etag: `"${moved.revision}"`,
     });
-    toast(say("mine.movedBack", { what: placeName(body) }));
+    toast(translate("mine.movedBack", { what: placeName(body) }));
   } catch (problem) {
     toast(
       problem.code === "seat-taken"
-        ? say("mine.goneMeanwhile", { what: placeName({ seat_id, starts_at, ends_at, space_id }) })
+        ? translate("mine.goneMeanwhile", { what: placeName({ seat_id, starts_at, ends_at, space_id }) })
         : problemText(problem),
       { kind: "bad" },
     );

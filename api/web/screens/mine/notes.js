@@ -1,8 +1,8 @@
 // What is written on a booking: what it is for, which only its user sees, and a note for the staff, too.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { placeName } from "../../lib/spaces.js";
 import { field, form } from "../admin/forms.js";
@@ -18,13 +18,18 @@ export function writeOn(booking) {
     title: placeName(booking),
     content: [
       isOwn &&
-        field(say("mine.subject"), subject, say(roomOf(booking) ? "rooms.titleHint" : "mine.subjectHint")),
-      field(say("desk.note"), note, say("mine.noteHint")),
+        field(
+          translate("mine.subject"),
+          subject,
+          translate(roomOf(booking) ? "rooms.titleHint" : "mine.subjectHint"),
+        ),
+      field(translate("desk.note"), note, translate("mine.noteHint")),
     ].filter(Boolean),
-    send: say("admin.save"),
+    send: translate("admin.save"),
     work: async () => {
       const body = { note: note.value.trim(), ...(isOwn ? { subject: subject.value.trim() } : {}) };
-      return (await ask("POST", `/api/v1/bookings/${encodeURIComponent(booking.id)}/note`, { body })).body;
+      return (await apiRequest("POST", `/api/v1/bookings/${encodeURIComponent(booking.id)}/note`, { body }))
+        .body;
     },
   });
 }

@@ -1,16 +1,16 @@
 // The rows of My bookings: a booking or a waitlist entry, with its state and its buttons.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { chip } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el, icon } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { conditionText, labelOf, placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, foreignZone, hoursName, localText } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
 import { toast } from "../../lib/ui.js";
 import { editMeeting, meetingNotes, roomOf } from "../rooms/attendees.js";
-import { act, checkIn, giveBack, laterOf, takeAnother } from "./actions.js";
+import { act, cancelBooking, checkIn, laterOf, takeAnother } from "./actions.js";
 import { checkInFrom, checkInUntil, NEAR_MS } from "./data.js";
 import { dayTitle, zoneOf } from "./labels.js";
 import { openMove } from "./move.js";
@@ -32,7 +32,7 @@ export function bookingRow(view, booking) {
       booking.seat_unavailable &&
         el("span", {
           class: "problem",
-          text: say(booking.attendees?.length ? "rooms.unavailable" : "mine.noSeat"),
+          text: translate(booking.attendees?.length ? "rooms.unavailable" : "mine.noSeat"),
         }),
     ),
     status(view, booking),
@@ -56,9 +56,12 @@ function notes(view, booking) {
     checkInUntil(booking),
   ];
   const found = [booking.subject, booking.note, ...meetingNotes(booking)].filter(Boolean);
-  if (booking.approved_place) found.push(say("mine.ifDeclined", { what: placeName(booking.approved_place) }));
+  if (booking.approved_place)
+    found.push(translate("mine.ifDeclined", { what: placeName(booking.approved_place) }));
   if (series)
-    found.push(`↻ ${say("mine.ofSeries", { number: series.number, of: series.record.booking_ids.length })}`);
+    found.push(
+      `↻ ${translate("mine.ofSeries", { number: series.number, of: series.record.booking_ids.length })}`,
+    );
   if (
     until &&
     !booking.organiser &&
@@ -67,7 +70,7 @@ function notes(view, booking) {
     from - Date.now() < NEAR_MS
   ) {
     const [first, last] = [from, until].map((each) => clock(localText(each, zoneOf(booking))));
-    found.push(say("mine.checkInTime", { first, last }));
+    found.push(translate("mine.checkInTime", { first, last }));
   }
   return found.map((text) => el("span", { class: "quiet", text }));
 }
@@ -75,12 +78,12 @@ function notes(view, booking) {
 const isHere = (view, booking) => view.data.checkedIn.has(booking.id) || view.here.has(booking.id);
 
 function status(view, booking) {
-  if (booking.status === "requested") return chip("warn", "…", say("mine.requested"));
-  if (booking.organiser) return chip("good", "●", say("mine.invited"));
-  if (isHere(view, booking)) return chip("good", "✓", say("mine.here"));
+  if (booking.status === "requested") return chip("warn", "…", translate("mine.requested"));
+  if (booking.organiser) return chip("good", "●", translate("mine.invited"));
+  if (isHere(view, booking)) return chip("good", "✓", translate("mine.here"));
   return Date.parse(booking.starts_at) <= Date.now()
-    ? chip("mine", "▶", say("mine.now"))
-    : chip("good", "●", say("mine.confirmed"));
+    ? chip("mine", "▶", translate("mine.now"))
+    : chip("good", "●", translate("mine.confirmed"));
 }
 
 function actions(view, booking) {
@@ -90,7 +93,7 @@ function actions(view, booking) {
     Date.parse(booking.starts_at) <= now;
   const mustCheckIn = from <= now && now < until && !isHere(view, booking);
   const named = (name, kind, work) => {
-    const text = say(`mine.${name}`);
+    const text = translate(`mine.${name}`);
     const button = el("button", {
       type: "button",
       class: kind,
@@ -128,18 +131,20 @@ function actions(view, booking) {
       named("leaveEarly", "", (button) => leaveEarly(view, booking, button)),
     // Somebody who has come leaves early instead, unless only the running slot is left.
     !(isRunning && isHere(view, booking) && hasSlotsLeft(booking)) &&
-      named("cancel", "danger", (button) => giveBack(view, booking, button)),
+      named("cancel", "danger", (button) => cancelBooking(view, booking, button)),
     note,
     toCalendar(booking, placeName(booking)),
   );
 }
 
 async function decline(view, booking, button) {
-  const question = say("rooms.declineSure", { what: placeName(booking) });
-  if (!(await confirmDialog(question, { danger: true, confirm: say("mine.decline") }))) return;
+  const question = translate("rooms.declineSure", { what: placeName(booking) });
+  if (!(await confirmDialog(question, { danger: true, confirm: translate("mine.decline") }))) return;
   await act(view, button, async () => {
-    await ask("POST", `/api/v1/bookings/${encodeURIComponent(booking.id)}/attendees/decline`, { body: {} });
-    toast(say("rooms.declineDone"));
+    await apiRequest("POST", `/api/v1/bookings/${encodeURIComponent(booking.id)}/attendees/decline`, {
+      body: {},
+    });
+    toast(translate("rooms.declineDone"));
   });
 }
 
@@ -147,8 +152,8 @@ export function waitingSection(view, waiting) {
   return el(
     "section",
     { "aria-labelledby": "waiting" },
-    el("h2", { id: "waiting", text: say("mine.waiting") }),
-    el("p", { class: "quiet", text: say("mine.waitingHint") }),
+    el("h2", { id: "waiting", text: translate("mine.waiting") }),
+    el("p", { class: "quiet", text: translate("mine.waitingHint") }),
     el(
       "ul",
       { class: "items" },
@@ -159,29 +164,36 @@ export function waitingSection(view, waiting) {
 
 function waitingRow(view, place) {
   const has = [
-    ...place.attributes.map((each) => say(`book.has.${each}`)),
+    ...place.attributes.map((each) => translate(`book.has.${each}`)),
     ...(place.fields ?? []).map((each) => conditionText(spaceOf(place.space_id), each)),
   ].join(", ");
-  const any = has ? say("mine.anyWith", { what: has }) : say("mine.anySeat");
+  const any = has ? translate("mine.anyWith", { what: has }) : translate("mine.anySeat");
   const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : any;
   const what = placeName({ ...place, seat_label: seat });
   const leave = el("button", {
     type: "button",
     class: "danger",
     data: { act: "leave" },
-    "aria-label": `${say("mine.leave")}: ${what}`,
-    text: say("mine.leave"),
+    "aria-label": `${translate("mine.leave")}: ${what}`,
+    text: translate("mine.leave"),
   });
   leave.addEventListener("click", async () => {
-    if (!(await confirmDialog(say("mine.leaveSure", { what }), { danger: true, confirm: say("mine.leave") })))
+    if (
+      !(await confirmDialog(translate("mine.leaveSure", { what }), {
+        danger: true,
+        confirm: translate("mine.leave"),
+      }))
+    )
       return;
     await act(view, leave, async () => {
-      await ask("POST", `/api/v1/waitlist/${encodeURIComponent(place.id)}/leave`, { body: {} });
-      toast(say("mine.left"));
+      await apiRequest("POST", `/api/v1/waitlist/${encodeURIComponent(place.id)}/leave`, { body: {} });
+      toast(translate("mine.left"));
     });
   });
   const line =
-    place.position === 1 ? say("mine.nextInLine") : say("mine.before", { count: place.position - 1 });
+    place.position === 1
+      ? translate("mine.nextInLine")
+      : translate("mine.before", { count: place.position - 1 });
   return el(
     "li",
     { class: "item", data: { booking: place.id } },
@@ -192,7 +204,7 @@ function waitingRow(view, place) {
       el("strong", { text: seat }),
       el("span", { text: spaceOf(place.space_id)?.name || place.space_id }),
     ),
-    place.status === "outdated" ? chip("warn", "!", say("mine.outdated")) : chip("", "…", line),
+    place.status === "outdated" ? chip("warn", "!", translate("mine.outdated")) : chip("", "…", line),
     el("div", { class: "acts" }, leave),
   );
 }

@@ -1,9 +1,9 @@
 // A booking that has begun: extending it, and leaving early.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, daysAfter, hoursName, localText } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
@@ -29,12 +29,12 @@ export const hasSlotsLeft = (booking) => runningSlotEnd(booking) < Date.parse(bo
 
 export async function leaveEarly(view, booking, button) {
   const time = clock(localText(runningSlotEnd(booking), zoneOf(booking)));
-  const confirm = say("mine.leaveEarly");
-  const text = say("mine.leaveEarlySure", { seat: booking.seat_label, time });
-  if (!(await confirmDialog(text, { title: say("mine.leaveEarlyTitle"), confirm }))) return;
+  const confirm = translate("mine.leaveEarly");
+  const text = translate("mine.leaveEarlySure", { seat: booking.seat_label, time });
+  if (!(await confirmDialog(text, { title: translate("mine.leaveEarlyTitle"), confirm }))) return;
   await act(view, button, async () => {
-    const { body } = await ask("POST", path(booking, "end"), { body: {} });
-    toast(say("mine.endsAt", { seat: body.seat_label, time: endClock(body.ends_at) }));
+    const { body } = await apiRequest("POST", path(booking, "end"), { body: {} });
+    toast(translate("mine.endsAt", { seat: body.seat_label, time: endClock(body.ends_at) }));
   });
 }
 
@@ -44,7 +44,7 @@ async function slotsAfter(booking) {
   const date = dateOf(localText(Date.parse(booking.ends_at) - 1, space.timezone));
   const dates = opensThrough(space, date) ? [date, daysAfter(date, 1)] : [date];
   const address = `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=`;
-  const days = await Promise.all(dates.map((each) => ask("GET", address + each)));
+  const days = await Promise.all(dates.map((each) => apiRequest("GET", address + each)));
   const later = days
     .flatMap(({ body }) => {
       const seat = body.seats.find(({ id }) => id === booking.seat_id);
@@ -53,7 +53,7 @@ async function slotsAfter(booking) {
     })
     .filter((slot) => Date.parse(slot.ends_at) > Date.parse(booking.ends_at));
   const stop = later.findIndex((slot) => slot.state !== "free");
-  return { free: stop < 0 ? later : later.slice(0, stop), obstacle: later[stop] };
+  return { free: stop < 0 ? later : later.slice(0, stop), firstBlocked: later[stop] };
 }
 
 export async function extend(view, booking, button) {
@@ -61,7 +61,7 @@ export async function extend(view, booking, button) {
   if (!after) return;
   if (!after.free.length) {
     const values = { seat: booking.seat_label, time: endClock(booking.ends_at) };
-    toast(say(after.obstacle ? "mine.extendTaken" : "mine.extendClosed", values), { kind: "bad" });
+    toast(translate(after.firstBlocked ? "mine.extendTaken" : "mine.extendClosed", values), { kind: "bad" });
     return;
   }
   const picks = after.free.slice(0, MAX_OFFERED).map(({ ends_at: end }, at) => {
@@ -70,22 +70,22 @@ export async function extend(view, booking, button) {
     return el("label", {}, input, el("span", { text: endClock(end) }));
   });
   const longer = await form({
-    title: say("mine.extendTitle"),
+    title: translate("mine.extendTitle"),
     content: [
       el("p", { text: `${booking.seat_label} · ${hoursName(booking.starts_at, booking.ends_at)}` }),
-      el("fieldset", { class: "picks" }, el("legend", { text: say("mine.extendUntil") }), picks),
+      el("fieldset", { class: "picks" }, el("legend", { text: translate("mine.extendUntil") }), picks),
     ],
-    send: say("mine.extend"),
+    send: translate("mine.extend"),
     work: async (fields) => {
       const body = { slots: Number(new FormData(fields).get("slots")) };
-      return (await ask("POST", path(booking, "move"), { body })).body;
+      return (await apiRequest("POST", path(booking, "move"), { body })).body;
     },
   });
   if (!longer) return;
   toast(
     longer.status === "requested"
-      ? say("book.asked", { what: placeName(longer) })
-      : say("mine.endsAt", { seat: longer.seat_label, time: endClock(longer.ends_at) }),
+      ? translate("book.asked", { what: placeName(longer) })
+      : translate("mine.endsAt", { seat: longer.seat_label, time: endClock(longer.ends_at) }),
   );
   await view.reload();
 }

@@ -5,11 +5,11 @@
 // Where a booking can go is asked when it is picked up: the slots of its space, and when its seat is free. The
 // cluster decides when it is put down, and only while nobody has changed it since (If-Match).
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { placeholder, trouble } from "../../lib/components.js";
 import { clear, el, find, findAll } from "../../lib/dom.js";
 import { followOwn, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash, note } from "../../lib/route.js";
 import { isLive, placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, daysAfter, foreignZone, hoursName, today } from "../../lib/time.js";
@@ -43,7 +43,7 @@ async function show(container, parameters) {
     timer: 0,
   };
   view.zone = el("p", { class: "quiet" });
-  view.said = el("p", { class: "unseen", role: "status" });
+  view.announcement = el("p", { class: "unseen", role: "status" });
   view.body = el("div", { class: "own-week" }, placeholder(3));
   const [, earlier] = [daysAfter(from, -DAYS), now].sort(); // what is past is in the history
   const to = (date) => hash("mine/week", { date });
@@ -51,13 +51,13 @@ async function show(container, parameters) {
     el(
       "header",
       { class: "view-head" },
-      el("h1", { text: say("week.own") }),
+      el("h1", { text: translate("week.own") }),
       el(
         "span",
         { class: "acts" },
-        from > now && el("a", { class: "button", href: to(earlier), text: say("week.before") }),
-        el("a", { class: "button", href: to(daysAfter(from, DAYS)), text: say("week.after") }),
-        el("a", { class: "button quiet", href: hash("mine"), text: say("week.list") }),
+        from > now && el("a", { class: "button", href: to(earlier), text: translate("week.before") }),
+        el("a", { class: "button", href: to(daysAfter(from, DAYS)), text: translate("week.after") }),
+        el("a", { class: "button quiet", href: hash("mine"), text: translate("week.list") }),
       ),
     ),
     view.zone,
@@ -65,10 +65,10 @@ async function show(container, parameters) {
     el(
       "p",
       { class: "quiet" },
-      el("span", { class: "fine", text: say("week.hint") }),
-      el("span", { class: "coarse", text: say("week.hintTouch") }),
+      el("span", { class: "fine", text: translate("week.hint") }),
+      el("span", { class: "coarse", text: translate("week.hintTouch") }),
     ),
-    view.said,
+    view.announcement,
   );
   view.again = () => {
     clearTimeout(view.timer);
@@ -143,10 +143,10 @@ function draw(view) {
   const zones = new Set(bookings.map((each) => foreignZone(zoneOf(each), each.starts_at)));
   view.zone.textContent =
     zones.size > 1
-      ? say("week.zones")
+      ? translate("week.zones")
       : zones.size
-        ? [...zones][0] && say("book.zone", { zone: [...zones][0] })
-        : say("mine.empty");
+        ? [...zones][0] && translate("book.zone", { zone: [...zones][0] })
+        : translate("mine.empty");
   view.body.style.setProperty("--hours", view.closes - view.opens);
   const hours = Array.from({ length: view.closes - view.opens }, (_, each) => view.opens + each);
   clear(view.body).append(
@@ -165,7 +165,11 @@ function draw(view) {
         el(
           "h2",
           { id: name },
-          el("a", { href: hash("book", { date }), text: dayName(date, "weekday"), title: say("book.title") }),
+          el("a", {
+            href: hash("book", { date }),
+            text: dayName(date, "weekday"),
+            title: translate("book.title"),
+          }),
         ),
         el(
           "ul",
@@ -192,7 +196,7 @@ function block(view, booking, left, width) {
     el("b", { text: booking.seat_label }),
     " ",
     el("span", { text: hoursName(booking.starts_at, booking.ends_at) }),
-    booking.fixed && el("span", { class: "fixed", text: say("assignments.one") }),
+    booking.fixed && el("span", { class: "fixed", text: translate("assignments.one") }),
   ];
   const data = { booking: booking.id };
   const name = [placeName(booking), booking.subject, ...meetingNotes(booking)].filter(Boolean).join(" · ");
@@ -221,7 +225,7 @@ async function roomFor({ dates }, booking) {
   const { space_id: space, starts_at: from, ends_at: to } = booking;
   const path = `/api/v1/spaces/${encodeURIComponent(space)}/availability?date=`;
   const isOwn = (at) => Date.parse(from) <= at && at < Date.parse(to);
-  const answers = await Promise.all(dates.map((date) => ask("GET", path + date)));
+  const answers = await Promise.all(dates.map((date) => apiRequest("GET", path + date)));
   return new Map(
     answers.map(({ body }) => {
       const seat = body.seats.find(({ id }) => id === booking.seat_id);
@@ -273,7 +277,7 @@ async function pickUp(view, booking, node) {
         }),
     );
   view.follow?.();
-  if (!view.follow) view.said.textContent = say("week.held", { what: placeName(booking) });
+  if (!view.follow) view.announcement.textContent = translate("week.held", { what: placeName(booking) });
 }
 
 const dayList = (view, date) => find(view.body, `[data-date="${date}"] ul`);
@@ -304,7 +308,7 @@ function carry(view, date, first, count) {
     find(held.node, "button").focus({ preventScroll: true });
   }
   const where = `${dayName(date, "weekday")}, ${hoursName(begin.starts_at, end.ends_at)}`;
-  view.said.textContent = isFree ? where : `${where}, ${say("book.state.taken")}`;
+  view.announcement.textContent = isFree ? where : `${where}, ${translate("book.state.taken")}`;
 }
 
 function key(view, event) {
@@ -388,7 +392,7 @@ function press(view, booking, node, event) {
 /** Everything is where it was. */
 function letGo(view) {
   view.held = view.follow = null;
-  view.said.textContent = "";
+  view.announcement.textContent = "";
   draw(view);
 }
 
@@ -400,17 +404,17 @@ async function putDown(view) {
   const isSame = now && now.starts_at === booking.starts_at && now.ends_at === booking.ends_at;
   if (now && !isSame)
     await busy(find(held.node, "button"), async () => {
-      const { body } = await ask("POST", movePath(booking), {
+      const { body } = await apiRequest("POST", movePath(booking), {
         body: { seat_id: booking.seat_id, starts_at: now.starts_at, slots: held.count },
         etag: `"${booking.revision}"`,
       });
       view.bookings = view.bookings.map((each) => (each.id === body.id ? body : each));
       const back = () => moveBack(booking, slotsOf(booking), body, view.again);
-      toast(say("mine.moved", { what: placeName(body) }), {
-        actions: [{ text: say("mine.takeBack"), act: back }],
+      toast(translate("mine.moved", { what: placeName(body) }), {
+        actions: [{ text: translate("mine.takeBack"), act: back }],
       });
     });
-  else if (!now) toast(say("week.notFree"), { kind: "bad" });
+  else if (!now) toast(translate("week.notFree"), { kind: "bad" });
   letGo(view);
   view.again();
 }

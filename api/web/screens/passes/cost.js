@@ -1,8 +1,8 @@
 // What other screens show of passes: the cost of a place before it is confirmed, and the way to the balance.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { policyOf, spaceOf, spaces } from "../../lib/spaces.js";
@@ -17,18 +17,18 @@ const requiresPasses = (space) =>
   ].some((each) => each?.passes_required);
 
 function costText({ unit, amount, balance, affordable }, repeats) {
-  if (!unit) return say("passes.cost.free");
+  if (!unit) return translate("passes.cost.free");
   const values = { amount: amountText(amount, unit), balance: amountText(balance, unit) };
-  if (!affordable) return say("passes.cost.short", values);
-  if (amount < 0) return say("passes.cost.refund", values);
-  if (repeats) return say(unit === "day" ? "passes.cost.eachDay" : "passes.cost.each", values);
-  return say(amount ? "passes.cost.paid" : "passes.cost.covered", values);
+  if (!affordable) return translate("passes.cost.short", values);
+  if (amount < 0) return translate("passes.cost.refund", values);
+  if (repeats) return translate(unit === "day" ? "passes.cost.eachDay" : "passes.cost.each", values);
+  return translate(amount ? "passes.cost.paid" : "passes.cost.covered", values);
 }
 
 async function costOf(spaceId, place) {
   const query = new URLSearchParams(Object.entries(place).filter(([, value]) => value));
   const path = `/api/v1/spaces/${encodeURIComponent(spaceId)}/cost?${query}`;
-  return (await ask("GET", path).catch(() => null))?.body;
+  return (await apiRequest("GET", path).catch(() => null))?.body;
 }
 
 /**
@@ -76,7 +76,7 @@ export function costLine(spaceId) {
     node.textContent = cost ? costText(cost, repeats) : "\u00a0";
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
   }
-  return { node, ask: update };
+  return { node, update: update };
 }
 
 /** A link to the user's passes, shown where some space requires them. */
@@ -84,7 +84,7 @@ export function passesLink() {
   const link = el("a", {
     class: "button quiet",
     href: hash("mine/passes"),
-    text: say("passes.mine"),
+    text: translate("passes.mine"),
     hidden: true,
   });
   spaces().then(

@@ -1,8 +1,8 @@
 // Balances and the ledger of passes, as members and staff see them.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { knows, say } from "../../lib/i18n.js";
+import { knows, translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { dayName, durationName, localMoment } from "../../lib/time.js";
@@ -11,19 +11,19 @@ import { busy } from "../../lib/ui.js";
 /** "3 desk days", "1 h 30 min of room time" */
 export const amountText = (amount, unit) =>
   unit === "day"
-    ? say("passes.days", { count: Math.abs(amount) })
-    : say("passes.roomTime", { time: durationName(Math.round(Math.abs(amount) * 60)) });
+    ? translate("passes.days", { count: Math.abs(amount) })
+    : translate("passes.roomTime", { time: durationName(Math.round(Math.abs(amount) * 60)) });
 
 export const holderText = ({ user, group }) =>
-  group ? say("passes.ofGroup", { name: group.name }) : user ? nameOf(user) : "";
+  group ? translate("passes.ofGroup", { name: group.name }) : user ? nameOf(user) : "";
 
 function expiryText({ lots, unit }) {
   const dated = lots.filter((lot) => lot.expires_on);
-  if (!dated.length) return lots.length ? say("passes.noExpiry") : "";
+  if (!dated.length) return lots.length ? translate("passes.noExpiry") : "";
   const until = (lot) => dayName(lot.expires_on);
-  if (lots.length === 1) return say("passes.useBy", { date: until(lots[0]) });
+  if (lots.length === 1) return translate("passes.useBy", { date: until(lots[0]) });
   return dated
-    .map((lot) => say("passes.partBy", { amount: amountText(lot.amount, unit), date: until(lot) }))
+    .map((lot) => translate("passes.partBy", { amount: amountText(lot.amount, unit), date: until(lot) }))
     .join(" · ");
 }
 
@@ -55,7 +55,7 @@ export function lineRow(line, named) {
   return item(
     { line: line.kind },
     [
-      knows(kind) ? say(kind) : line.kind,
+      knows(kind) ? translate(kind) : line.kind,
       line.reason || [space, line.date && dayName(line.date)].filter(Boolean).join(", "),
     ]
       .filter(Boolean)
@@ -64,7 +64,7 @@ export function lineRow(line, named) {
       localMoment(line.at),
       named && line.user && nameOf(line.user),
       line.group && holderText(line),
-      line.by && say("passes.by", { name: nameOf(line.by) }),
+      line.by && translate("passes.by", { name: nameOf(line.by) }),
     ],
     el(
       "div",
@@ -72,7 +72,7 @@ export function lineRow(line, named) {
       el("strong", { text: `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}` }),
       el("span", {
         class: "quiet",
-        text: say("passes.left", { amount: amountText(line.balance, line.unit) }),
+        text: translate("passes.left", { amount: amountText(line.balance, line.unit) }),
       }),
     ),
   );
@@ -82,10 +82,10 @@ export function lineRow(line, named) {
 export function pagedCard(title, path, page, rowsOf) {
   const list = el("ul", { class: "passes-list", tabindex: -1 }, rowsOf(page));
   let { next } = page;
-  const more = el("button", { type: "button", class: "quiet", text: say("admin.more"), hidden: !next });
+  const more = el("button", { type: "button", class: "quiet", text: translate("admin.more"), hidden: !next });
   more.addEventListener("click", () =>
     busy(more, async () => {
-      const { body } = await ask("GET", `${path}${path.includes("?") ? "&" : "?"}cursor=${next}`);
+      const { body } = await apiRequest("GET", `${path}${path.includes("?") ? "&" : "?"}cursor=${next}`);
       list.append(...rowsOf(body));
       ({ next } = body);
       more.hidden = !next;

@@ -1,12 +1,12 @@
 // The title and the attendees of a room booking: the fields, and the dialog that changes them later.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el, icon } from "../../lib/dom.js";
-import { apiLanguage, say } from "../../lib/i18n.js";
+import { apiLanguage, translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
-import { field, form, Mistake, told } from "../admin/forms.js";
+import { errorMessage, field, form, ValidationError } from "../admin/forms.js";
 
 const PAUSE_MS = 150; // after the last key
 const MAX_SEARCH = 64; // the API's limit
@@ -33,11 +33,11 @@ function guestOf(text) {
 
 function chosenRow(attendee, remove) {
   const detail = [
-    !attendee.user_id && (attendee.email || say("rooms.guest")),
-    attendee.status === "declined" && say("rooms.declined"),
-    attendee.email_withheld && say("rooms.notEmailed"),
+    !attendee.user_id && (attendee.email || translate("rooms.guest")),
+    attendee.status === "declined" && translate("rooms.declined"),
+    attendee.email_withheld && translate("rooms.notEmailed"),
   ];
-  const label = say("rooms.remove", { name: attendee.name });
+  const label = translate("rooms.remove", { name: attendee.name });
   return el(
     "li",
     { data: { attendee: attendee.status ?? "new" } },
@@ -50,13 +50,13 @@ function chosenRow(attendee, remove) {
   );
 }
 
-/** A search field above the list of attendees. `read()` gives the list for a request; it throws Mistake. */
+/** A search field above the list of attendees. `read()` gives the list for a request; it throws ValidationError. */
 export function attendeeField(capacity, before = [], organiserId = user()?.id) {
   let chosen = [...before];
   let timer = 0;
   const input = el("input", { type: "search", name: "attendee", maxlength: 200, autocomplete: "off" });
   const offers = el("div", { class: "rooms-offers" });
-  const list = el("ul", { class: "rooms-attendees", "aria-label": say("rooms.attendees") });
+  const list = el("ul", { class: "rooms-attendees", "aria-label": translate("rooms.attendees") });
   const status = el("p", { class: "quiet", role: "status" });
   const draw = () => {
     const remove = (gone) => () => {
@@ -66,7 +66,7 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
     };
     list.replaceChildren(...chosen.map((each) => chosenRow(each, remove(each))));
     const count = 1 + chosen.filter((each) => each.status !== "declined").length;
-    status.textContent = say("rooms.headcount", { people: count, capacity });
+    status.textContent = translate("rooms.headcount", { people: count, capacity });
     status.className = count > capacity ? "bad" : "quiet";
   };
   const offer = (attendee, text) => {
@@ -88,7 +88,7 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
     clearTimeout(timer);
     const text = input.value.trim();
     const path = `/api/v1/invitees?search=${encodeURIComponent(text.slice(0, MAX_SEARCH))}`;
-    const members = text ? (await ask("GET", path)).body.items : [];
+    const members = text ? (await apiRequest("GET", path)).body.items : [];
     if (text !== input.value.trim()) return;
     const guest = guestOf(text);
     offers.replaceChildren(
@@ -102,13 +102,13 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
         ),
       // The search leaves out members whom the user may not see, and a guest without an address is told nothing.
       ...(text && !members.length && !guest.email
-        ? [el("small", { class: "quiet", text: say("rooms.noMatch") })]
+        ? [el("small", { class: "quiet", text: translate("rooms.noMatch") })]
         : []),
-      ...(guest.name ? [offer(guest, say("rooms.asGuest", { name: guest.name }))] : []),
+      ...(guest.name ? [offer(guest, translate("rooms.asGuest", { name: guest.name }))] : []),
     );
   }
   const report = (problem) => {
-    status.textContent = told(problem);
+    status.textContent = errorMessage(problem);
   };
   input.addEventListener("input", () => {
     clearTimeout(timer);
@@ -126,13 +126,14 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
     node: el(
       "div",
       { class: "rooms-picker" },
-      field(say("rooms.attendees"), input, say("rooms.attendeesHint")),
+      field(translate("rooms.attendees"), input, translate("rooms.attendeesHint")),
       offers,
       list,
       status,
     ),
     read() {
-      if (input.value.trim()) throw new Mistake(say("rooms.notAdded", { name: input.value.trim() }));
+      if (input.value.trim())
+        throw new ValidationError(translate("rooms.notAdded", { name: input.value.trim() }));
       return { attendees: chosen.map(inviteeOf), language: apiLanguage() };
     },
   };
@@ -140,35 +141,38 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
 
 export function titleField(value = "") {
   const input = el("input", { name: "subject", maxlength: 200, autocomplete: "off", value, autofocus: true });
-  return { node: field(say("rooms.title"), input, say("rooms.titleHint")), read: () => input.value.trim() };
+  return {
+    node: field(translate("rooms.title"), input, translate("rooms.titleHint")),
+    read: () => input.value.trim(),
+  };
 }
 
 /** Say which guests were not emailed. */
 export function warnOfWithheld({ attendees }) {
   const names = [...new Set(attendees.filter((each) => each.email_withheld).map((each) => each.name))];
-  if (names.length) toast(say("rooms.withheld", { names: names.join(", ") }), { kind: "bad" });
+  if (names.length) toast(translate("rooms.withheld", { names: names.join(", ") }), { kind: "bad" });
 }
 
 /** Change the attendees, and the title of one's own booking. Resolves with the booking, or undefined. */
 export async function editMeeting({ id }) {
   const path = `/api/v1/bookings/${encodeURIComponent(id)}`;
-  const booking = (await ask("GET", path)).body;
+  const booking = (await apiRequest("GET", path)).body;
   const title = booking.user_id === user()?.id ? titleField(booking.subject ?? "") : null;
   const people = attendeeField(roomOf(booking)?.capacity ?? 1, booking.attendees, booking.user_id);
   const changed = await form({
     title: placeName(booking),
     content: [title?.node, people.node],
-    send: say("admin.save"),
+    send: translate("admin.save"),
     work: async () => {
       const body = people.read();
       // The title goes first, so that the invitations have it.
       if (title && title.read() !== (booking.subject ?? ""))
-        await ask("POST", `${path}/note`, { body: { subject: title.read() } });
-      return (await ask("PUT", `${path}/attendees`, { body })).body;
+        await apiRequest("POST", `${path}/note`, { body: { subject: title.read() } });
+      return (await apiRequest("PUT", `${path}/attendees`, { body })).body;
     },
   });
   if (changed) {
-    toast(say("rooms.saved"));
+    toast(translate("rooms.saved"));
     warnOfWithheld(changed);
   }
   return changed;
@@ -182,8 +186,8 @@ export function meetingNotes({ organiser, attendees = [] }) {
       .map((each) => each.name)
       .join(", ");
   return [
-    organiser && say("rooms.organiser", { name: nameOf(organiser) }),
-    names("invited") && say("rooms.invitedNames", { names: names("invited") }),
-    names("declined") && say("rooms.declinedNames", { names: names("declined") }),
+    organiser && translate("rooms.organiser", { name: nameOf(organiser) }),
+    names("invited") && translate("rooms.invitedNames", { names: names("invited") }),
+    names("declined") && translate("rooms.declinedNames", { names: names("declined") }),
   ].filter(Boolean);
 }

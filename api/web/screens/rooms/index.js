@@ -1,8 +1,8 @@
 // Rooms: find a free one for a number of people at a time, and book it with a title and attendees.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
 import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock, dayName, daysAfter, durationName, hoursName, localText, today } from "../../lib/time.js";
@@ -53,7 +53,7 @@ function reportSeries({ items }) {
   const days = items.filter((each) => !each.booking).map((each) => dayName(each.starts_at, "weekday"));
   const values = { booked: booked.length, all: items.length, days: days.join("; ") };
   toast(
-    say(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
+    translate(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
     days.length ? { kind: "bad" } : {},
   );
   warnOfWithheld({ attendees: booked.flatMap((each) => each.attendees) });
@@ -65,30 +65,30 @@ async function book(offer) {
   const cost = costLine(space_id);
   const weeks = choice(
     [
-      ["", say("rooms.once")],
-      ...WEEKS.map((count) => [String(count), say("rooms.weekly", { weeks: count })]),
+      ["", translate("rooms.once")],
+      ...WEEKS.map((count) => [String(count), translate("rooms.weekly", { weeks: count })]),
     ],
     "",
     { name: "weeks" },
   );
-  const askCost = () => cost?.ask({ seat_id, starts_at, slots }, Boolean(weeks.value));
-  weeks.addEventListener("change", askCost);
-  askCost();
+  const updateCost = () => cost?.update({ seat_id, starts_at, slots }, Boolean(weeks.value));
+  weeks.addEventListener("change", updateCost);
+  updateCost();
   const made = await form({
     title: placeName(offer),
-    content: [title.node, people.node, field(say("book.repeat"), weeks), cost?.node],
-    send: say("book.confirm"),
+    content: [title.node, people.node, field(translate("book.repeat"), weeks), cost?.node],
+    send: translate("book.confirm"),
     work: async () => {
       const body = { space_id, seat_id, starts_at, slots, subject: title.read(), ...people.read() };
-      if (!weeks.value) return (await ask("POST", "/api/v1/bookings", { body })).body;
+      if (!weeks.value) return (await apiRequest("POST", "/api/v1/bookings", { body })).body;
       const series = { ...body, rrule: `FREQ=WEEKLY;COUNT=${weeks.value}`, mode: "free" };
-      return (await ask("POST", "/api/v1/series", { body: series })).body;
+      return (await apiRequest("POST", "/api/v1/series", { body: series })).body;
     },
   });
   if (!made) return false;
   if (made.items) reportSeries(made);
   else {
-    toast(say(made.status === "requested" ? "book.asked" : "book.done", { what: placeName(made) }));
+    toast(translate(made.status === "requested" ? "book.asked" : "book.done", { what: placeName(made) }));
     warnOfWithheld(made);
   }
   go("mine");
@@ -115,9 +115,9 @@ function offerRow(offer, again) {
     el(
       "div",
       { class: "acts" },
-      el("a", { class: "button quiet", href: week, text: say("book.week") }),
-      button(say("book.confirm"), async () => (await book(offer)) || again(), "main", {
-        "aria-label": `${say("book.confirm")}: ${offer.label}, ${clock(offer.starts_at)}`,
+      el("a", { class: "button quiet", href: week, text: translate("book.week") }),
+      button(translate("book.confirm"), async () => (await book(offer)) || again(), "main", {
+        "aria-label": `${translate("book.confirm")}: ${offer.label}, ${clock(offer.starts_at)}`,
       }),
     ),
   );
@@ -167,8 +167,8 @@ function searchForm(known, wanted) {
       turn += 1;
       const own = turn;
       fit();
-      if (!people.validity.valid) return fill(results, empty(say("rooms.howMany")));
-      if (!time.value) return fill(results, empty(say("rooms.closed")));
+      if (!people.validity.valid) return fill(results, empty(translate("rooms.howMany")));
+      if (!time.value) return fill(results, empty(translate("rooms.closed")));
       const asked = new URLSearchParams({
         space_id: space.value,
         date: date.value,
@@ -177,20 +177,20 @@ function searchForm(known, wanted) {
         people: people.value,
         explain: "true",
       });
-      const { items } = (await ask("GET", `/api/v1/rooms?${asked}`)).body;
+      const { items } = (await apiRequest("GET", `/api/v1/rooms?${asked}`)).body;
       if (own !== turn) return null;
       const rows = items.map((each) => offerRow(each, search));
-      return fill(results, rows.length ? el("ul", { class: "items" }, rows) : empty(say("rooms.none")));
+      return fill(results, rows.length ? el("ul", { class: "items" }, rows) : empty(translate("rooms.none")));
     });
 
   const fields = el(
     "div",
     { class: "rooms-search", on: { change: search } },
-    known.length > 1 && field(say("rooms.space"), space),
-    field(say("rooms.date"), date),
-    field(say("rooms.start"), time),
-    field(say("rooms.length"), minutes),
-    field(say("rooms.people"), people),
+    known.length > 1 && field(translate("rooms.space"), space),
+    field(translate("rooms.date"), date),
+    field(translate("rooms.start"), time),
+    field(translate("rooms.length"), minutes),
+    field(translate("rooms.people"), people),
   );
   return { nodes: [fields, results], search };
 }
@@ -205,10 +205,10 @@ export default {
   },
   async show(container, parameters) {
     const body = el("div");
-    container.append(el("header", { class: "view-head" }, el("h1", { text: say("rooms.nav") })), body);
+    container.append(el("header", { class: "view-head" }, el("h1", { text: translate("rooms.nav") })), body);
     await load(body, async () => {
       const known = await withRooms();
-      if (!known.length) return fill(body, empty(say("rooms.noRooms")));
+      if (!known.length) return fill(body, empty(translate("rooms.noRooms")));
       const { nodes, search } = searchForm(known, parameters.space || localStorage.getItem("book.space"));
       fill(body, nodes);
       return search();

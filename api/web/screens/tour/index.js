@@ -2,7 +2,7 @@
 // of. They go away when somebody closes them or goes elsewhere.
 
 import { byId, clear, el, find, findAll, icon } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 
 // What is said, and of what: the first of these that is seen.
@@ -38,7 +38,7 @@ function begin() {
   const draw = () => {
     const [text, what] = HINTS[at];
     const isLast = at === HINTS.length - 1;
-    const title = say("tour.title", { number: at + 1, count: HINTS.length });
+    const title = translate("tour.title", { number: at + 1, count: HINTS.length });
     const next = () => {
       at += 1;
       if (isLast) end();
@@ -47,19 +47,19 @@ function begin() {
     box.setAttribute("aria-label", title);
     clear(box).append(
       el("h2", { tabindex: "-1", text: title }),
-      el("p", { text: say(text) }),
+      el("p", { text: translate(text) }),
       el(
         "div",
         { class: "acts" },
         el("button", {
           type: "button",
           class: "main",
-          text: say(isLast ? "tour.end" : "tour.next"),
+          text: translate(isLast ? "tour.end" : "tour.next"),
           on: { click: next },
         }),
         el(
           "button",
-          { type: "button", class: "quiet only", "aria-label": say("ui.close"), on: { click: end } },
+          { type: "button", class: "quiet only", "aria-label": translate("ui.close"), on: { click: end } },
           icon("close"),
         ),
       ),

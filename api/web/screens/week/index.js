@@ -1,11 +1,11 @@
 // A week of one seat: when it is free, beside the day that the booking screen shows. A free hour leads to its day
 // with the choice made.
 
-import { ask } from "../../lib/api.js";
+import { apiRequest } from "../../lib/api.js";
 import { placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { go, hash, note } from "../../lib/route.js";
 import { spaces } from "../../lib/spaces.js";
 import { clock, dayName, daysAfter, today } from "../../lib/time.js";
@@ -21,7 +21,7 @@ async function show(container, parameters) {
   const space = all.find(({ id }) => id === parameters.space) ?? all[0];
   const seat = space?.seats.find(({ id }) => id === parameters.seat) ?? space?.seats[0];
   if (!seat) {
-    container.append(el("h1", { text: say("week.title") }), empty(say("book.no-spaces")));
+    container.append(el("h1", { text: translate("week.title") }), empty(translate("book.no-spaces")));
     return undefined;
   }
   const now = today(space.timezone);
@@ -34,7 +34,7 @@ async function show(container, parameters) {
   const seats = el(
     "select",
     {
-      "aria-label": say("book.seat"),
+      "aria-label": translate("book.seat"),
       on: { change: () => go("week", { space: space.id, seat: seats.value, date: first }) },
     },
     space.seats.map(({ id, label }) => el("option", { value: id, text: label, selected: id === seat.id })),
@@ -47,12 +47,12 @@ async function show(container, parameters) {
       "div",
       { class: "row" },
       seats,
-      first > now && el("a", { class: "button", href: to(earlier), text: say("week.before") }),
-      el("a", { class: "button", href: to(daysAfter(first, DAYS)), text: say("week.after") }),
+      first > now && el("a", { class: "button", href: to(earlier), text: translate("week.before") }),
+      el("a", { class: "button", href: to(daysAfter(first, DAYS)), text: translate("week.after") }),
       el("a", {
         class: "button quiet",
         href: hash("book", { space: space.id, date: first }),
-        text: say("week.day"),
+        text: translate("week.day"),
       }),
       shareButton(space, seat),
     ),
@@ -75,15 +75,15 @@ async function show(container, parameters) {
 
 /** Hands this week over: by whatever the machine shares with, else by the clipboard, else to be read. */
 function shareButton(space, seat) {
-  const button = el("button", { type: "button", class: "quiet", text: say("week.share") });
+  const button = el("button", { type: "button", class: "quiet", text: translate("week.share") });
   const share = async () => {
     // Printed codes lead to where everybody finds the page, and so does this link.
-    const { link } = (await ask("GET", codePath(space.id, seat.id))).body;
+    const { link } = (await apiRequest("GET", codePath(space.id, seat.id))).body;
     const url = link.replace(/#.*$/, "") + location.hash;
     if (navigator.share) await navigator.share({ url, title: document.title });
     else if (navigator.clipboard) {
       await navigator.clipboard.writeText(url);
-      toast(say("week.copied"));
+      toast(translate("week.copied"));
     } else toast(url); // a page by plain HTTP from another machine has neither
   };
   button.addEventListener("click", () => busy(button, share));
@@ -96,7 +96,7 @@ async function read(view) {
   const path = `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=`;
   try {
     const dates = Array.from({ length: DAYS }, (_, days) => daysAfter(first, days));
-    const answers = await Promise.all(dates.map((date) => ask("GET", path + date)));
+    const answers = await Promise.all(dates.map((date) => apiRequest("GET", path + date)));
     if (turn === view.turn)
       draw(
         view,
@@ -118,7 +118,7 @@ function draw({ space, seat, body }, days) {
   });
   const times = [...new Set(columns.flatMap(({ slots }) => slots.map(({ time }) => time)))].sort();
   const cell = (date, { time, state }) => {
-    const name = `${dayName(date, "weekday")}, ${time}, ${say(`book.state.${state}`)}`;
+    const name = `${dayName(date, "weekday")}, ${time}, ${translate(`book.state.${state}`)}`;
     return state === "free"
       ? el("a", {
           href: hash("door", { space: space.id, seat: seat.id, date, time }),

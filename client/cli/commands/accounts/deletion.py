@@ -35,7 +35,7 @@ def erase(yes: bool, sso: bool) -> None:
         await client.people.erase(secret)
         return login
 
-    context.forget_device(context.run(work))
+    context.delete_device(context.run(work))
     context.show({"erased": True}, "Your account is deleted.")
 
 

@@ -56,13 +56,13 @@ def print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> 
 
 
 def format_refusal(item: Placed | Occurrence | Moved) -> str:
-    said = [
+    parts = [
         f"{name} {value}" for name, value in (("limit", item.limit), ("left", item.left)) if value is not None
     ]
     for name, at in (("try again from", item.until), ("allowed for starts from", item.next_start)):
         if at is not None:
-            said.append(f"{name} {at:%Y-%m-%d %H:%M %Z}")
-    return f"{item.code} ({', '.join(said)})" if said else item.code
+            parts.append(f"{name} {at:%Y-%m-%d %H:%M %Z}")
+    return f"{item.code} ({', '.join(parts)})" if parts else item.code
 
 
 def describe_booking(what: str, booking: Booking, spaces: dict[str, Space]) -> str:

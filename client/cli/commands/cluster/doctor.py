@@ -130,11 +130,11 @@ async def _collected(client: Client) -> dict[str, bytes]:
     }
     for member_id, node in examined.nodes.items():
         files[f"{member_id}/node.json"] = msgspec.json.encode(node)
-        for name, ask in (("metrics.txt", client.metrics), ("sightings.json", client.sightings)):
+        for name, request in (("metrics.txt", client.metrics), ("sightings.json", client.sightings)):
             if node.diagnosis is None:
                 continue
             try:
-                reported = await ask(node.url)
+                reported = await request(node.url)
                 files[f"{member_id}/{name}"] = (
                     reported.encode() if isinstance(reported, str) else msgspec.json.encode(reported)
                 )

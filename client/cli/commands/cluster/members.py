@@ -163,7 +163,7 @@ def members() -> None:
 
 async def _patiently(
     client: Client,
-    ask: Callable[[str], Awaitable[Changed]],
+    request: Callable[[str], Awaitable[Changed]],
     seconds: float,
     codes: tuple[str, ...] = ("change-pending",),
 ) -> Changed:
@@ -173,7 +173,7 @@ async def _patiently(
     message = ""
     while True:
         try:
-            return await ask(key)
+            return await request(key)
         except Refused as refused:
             if refused.code not in codes or time.monotonic() >= give_up_at:
                 raise

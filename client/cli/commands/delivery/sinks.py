@@ -54,12 +54,12 @@ def list_sinks() -> None:
         counts = (str(number) for number in (each.behind, each.held, each.dead_letters))
         table.add_row(each.id, each.kind, each.state, *counts)
     # Below the table: with it the columns would not fit into eighty.
-    troubles = [f"{each.id}: {standing}" for each in found if (standing := _standing(each))]
+    troubles = [f"{each.id}: {status_text}" for each in found if (status_text := _describe_status(each))]
     nothing = "No sinks. Configure a mail server or a broker in cluster.yml, or add a webhook: deskraft webhook add URL"
     context.show({"items": found}, table if found else nothing, *troubles)
 
 
-def _standing(sink: Sink) -> str:
+def _describe_status(sink: Sink) -> str:
     """A description of the sink's problem; nothing when all is well."""
     parts = [
         f"{what} {count}" for what, count in (("missed", sink.missed), ("dropped", sink.dropped)) if count
@@ -93,8 +93,8 @@ def _shown(found: Sink) -> None:
     if found.held:
         due = f", next attempt {render.utc(found.next_attempt_at)} UTC" if found.next_attempt_at else ""
         lines.append(f"  held back {found.held}{due}")
-    if standing := _standing(found):
-        lines.append(f"  {standing}")
+    if status_text := _describe_status(found):
+        lines.append(f"  {status_text}")
     if found.dead_letters:
         line = f"deskraft sink letters {found.id}{context.server_option()}"
         lines.append(f"  dead letters {found.dead_letters}: {line}")

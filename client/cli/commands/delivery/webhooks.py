@@ -45,11 +45,11 @@ def list_webhooks() -> None:
       deskraft webhook list
     """
     found = context.run(lambda client: client.webhooks.all())
-    lines = [f"{each.id}  {each.state}  {each.url}  {_standing(each)}" for each in found]
+    lines = [f"{each.id}  {each.state}  {each.url}  {_describe_status(each)}" for each in found]
     context.show({"items": found}, *(lines or ["No webhooks."]))
 
 
-def _standing(webhook: Webhook) -> str:
+def _describe_status(webhook: Webhook) -> str:
     parts = [f"delivered {webhook.delivered}"]
     for count, what in (
         (webhook.waiting, "waiting"),
@@ -81,7 +81,7 @@ def _shown(found: Webhook) -> None:
         f"{found.id}  {found.state}",
         f"  to {found.url}" + (f"  ({found.description})" if found.description else ""),
         f"  types: {', '.join(found.types) or 'all'}; spaces: {', '.join(found.space_ids) or 'all'}",
-        f"  processed through {found.told_through}; {_standing(found)}",
+        f"  processed through {found.told_through}; {_describe_status(found)}",
     ]
     if found.old_secret_until is not None:
         lines.append(f"  the old secret works until {found.old_secret_until:%Y-%m-%d %H:%M} UTC")

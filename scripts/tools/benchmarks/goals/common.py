@@ -10,7 +10,7 @@ from typing import NamedTuple
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.benchmarks import cases, people
 from scripts.tools.benchmarks.load import Request
-from scripts.tools.benchmarks.people import USERS, Asker
+from scripts.tools.benchmarks.people import USERS, Requester
 from scripts.tools.benchmarks.processes import Nodes
 
 WAIT_SECONDS = 30.0
@@ -28,9 +28,9 @@ async def leader_of(nodes: Nodes) -> int:
     async with asyncio.timeout(WAIT_SECONDS):
         while True:
             seen = set()
-            for asker in map(Asker, nodes.addresses):
-                _, status = await asker.ask("GET", "/api/v1/cluster")
-                asker.close()
+            for requester in map(Requester, nodes.addresses):
+                _, status = await requester.request("GET", "/api/v1/cluster")
+                requester.close()
                 seen.add(status["leader_id"] if status["version"] == VERSION else None)
             if len(seen) == 1 and (leader_id := seen.pop()):
                 return list(nodes.config.nodes).index(leader_id)
@@ -59,12 +59,12 @@ class Answer(NamedTuple):
 
 async def paced(address: tuple[str, int], requests: Sequence[Request], per_second: float) -> list[Answer]:
     """An open loop: each request is sent when it is due, whether or not the earlier ones are answered."""
-    idle: list[Asker] = []
+    idle: list[Requester] = []
 
     async def one(request: Request, due: float) -> Answer:
-        asker = idle.pop() if idle else Asker(address)
-        status, body = await asyncio.wait_for(asker.raw(request.data), WAIT_SECONDS)
-        idle.append(asker)
+        api_client = idle.pop() if idle else Requester(address)
+        status, body = await asyncio.wait_for(api_client.raw(request.data), WAIT_SECONDS)
+        idle.append(api_client)
         return Answer(due, time.monotonic() - due, status, body)
 
     began, tasks = time.monotonic(), []
@@ -73,12 +73,12 @@ async def paced(address: tuple[str, int], requests: Sequence[Request], per_secon
         await asyncio.sleep(due - time.monotonic())
         tasks.append(asyncio.create_task(one(request, due)))
     answers = await asyncio.gather(*tasks)
-    for asker in idle:
-        asker.close()
+    for requester in idle:
+        requester.close()
     return answers
 
 
-def judge(world: cases.World, requests: Sequence[Request], answers: Sequence[Answer]) -> None:
+def check(world: cases.World, requests: Sequence[Request], answers: Sequence[Answer]) -> None:
     """Check the answers to users who took turns, and enter their bookings in the ledger."""
     for number, (request, (_, _, status, body)) in enumerate(zip(requests, answers, strict=True)):
         if status not in request.expected:

@@ -11,7 +11,7 @@ from statistics import median
 
 from scripts.tools.benchmarks import cases, over_http, people
 from scripts.tools.benchmarks.goals import common
-from scripts.tools.benchmarks.people import Asker
+from scripts.tools.benchmarks.people import Requester
 from scripts.tools.benchmarks.processes import Nodes
 
 PROBE_SECONDS = 0.02
@@ -22,11 +22,11 @@ async def first_booking(addresses: list[tuple[str, int]], world: cases.World) ->
     """Return when one is confirmed. Attempts overlap, since some systems hold one that went to a dead leader for seconds."""
     confirmed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-    async def attempt(asker: Asker) -> None:
+    async def attempt(requester: Requester) -> None:
         try:
-            status, _ = await asker.raw(cases.Book(world).next(0).data)
+            status, _ = await requester.raw(cases.Book(world).next(0).data)
         finally:
-            asker.close()
+            requester.close()
         if status == 201 and not confirmed.done():
             confirmed.set_result(None)
 
@@ -34,7 +34,7 @@ async def first_booking(addresses: list[tuple[str, int]], world: cases.World) ->
     try:
         async with asyncio.timeout(common.WAIT_SECONDS):
             while not confirmed.done():
-                attempts.append(asyncio.create_task(attempt(Asker(next(turns)))))
+                attempts.append(asyncio.create_task(attempt(Requester(next(turns)))))
                 await asyncio.wait([confirmed], timeout=PROBE_SECONDS)
     finally:
         for task in attempts:

@@ -21,8 +21,8 @@ from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.ports import free_ports
 
 PER_SECOND = 47  # no multiple of a round trip or a heartbeat
-PIECE_BYTES = 1 << 16
-MAX_PIECES = 1_000
+CHUNK_BYTES = 1 << 16
+MAX_CHUNKS = 1_000
 
 
 class DelayLine:
@@ -43,19 +43,19 @@ class DelayLine:
             writer.close()
 
     async def _carry(self, source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
-        pieces: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(MAX_PIECES)
+        chunks: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(MAX_CHUNKS)
 
         async def deliver() -> None:
             while True:
-                due, data = await pieces.get()
+                due, data = await chunks.get()
                 await asyncio.sleep(due - time.monotonic())
                 if not sink.is_closing():
                     sink.write(data)
 
         delivering = asyncio.create_task(deliver())
         try:
-            while data := await source.read(PIECE_BYTES):
-                await pieces.put((time.monotonic() + self.seconds, data))
+            while data := await source.read(CHUNK_BYTES):
+                await chunks.put((time.monotonic() + self.seconds, data))
         finally:
             delivering.cancel()
             sink.close()
@@ -93,7 +93,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
                     ("write", [cases.Book(world).next(0) for _ in turns]),
                 ):
                     answers = await common.paced(address, requests, PER_SECOND)
-                    common.judge(world, requests, answers)
+                    common.check(world, requests, answers)
                     took = median(answer.seconds for answer in answers)
                     found[f"links.{delay_ms}.{what}.{where}"] = took / (2 * line.seconds)
             if await common.leader_of(nodes) != leader:

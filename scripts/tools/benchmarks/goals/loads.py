@@ -16,12 +16,12 @@ from deskraft.statemachine.limits import MAX_BASKET_ITEMS
 from scripts.tools.benchmarks import cases, over_http, paired, people
 from scripts.tools.benchmarks.goals.common import audit, refuse, world_on
 from scripts.tools.benchmarks.load import Load, Request
-from scripts.tools.benchmarks.people import USERS, Asker, compose
+from scripts.tools.benchmarks.people import USERS, Requester, compose
 from scripts.tools.benchmarks.processes import Nodes
 
 LOGINS = 200
 MAX_BASKET_SECONDS = 20.0  # every booking stays in the memory of four processes
-CALLS = {
+ROUTES = {
     "livez": "/livez",
     "me.stale": "/api/v1/me?consistency=stale",
     "me": "/api/v1/me",
@@ -43,9 +43,9 @@ async def calls(folder: Path, chosen: Namespace) -> dict[str, float]:
     found = {}
     with Nodes(folder, [cases.space(f"floor{number}", 50) for number in range(40)]) as nodes:
         world = await world_on(nodes, 1)
-        for name, path in CALLS.items():
+        for name, path in ROUTES.items():
             load = Load(nodes.addresses, USERS, _Call(world, path))
-            measured = await over_http.loaded(nodes, load, chosen.seconds / len(CALLS))
+            measured = await over_http.loaded(nodes, load, chosen.seconds / len(ROUTES))
             refuse(measured.tally.violations)
             found[f"calls.{name}"] = measured.cpu_s_per_request * 1000
     return found
@@ -96,9 +96,11 @@ async def logins(folder: Path, _: Namespace) -> dict[str, float]:
     """Bookings, from the moment at which all log in until the last has. Who gets 429 tries again."""
 
     async def log_in(number: int) -> None:
-        asker = Asker(nodes.addresses[number % len(nodes.addresses)])
-        status, answer = await asker.ask("POST", "/api/v1/auth/login", people.credentials(number % USERS))
-        asker.close()
+        requester = Requester(nodes.addresses[number % len(nodes.addresses)])
+        status, answer = await requester.request(
+            "POST", "/api/v1/auth/login", people.credentials(number % USERS)
+        )
+        requester.close()
         if status != 200:
             raise RuntimeError(f"a log-in ended with {status} {answer}")
 

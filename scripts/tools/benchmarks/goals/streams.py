@@ -89,7 +89,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         ]
         with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
             answers = await asyncio.wrap_future(pool.submit(_book, address, requests))
-            common.judge(world, requests, answers)
+            common.check(world, requests, answers)
             while not tracker.complete(len(requests)):
                 if time.monotonic() > answers[-1].due + common.WAIT_SECONDS:
                     raise RuntimeError("not every stream has delivered every booking once and in order")

@@ -49,17 +49,17 @@ def bookings(number: int, end_day: int) -> Iterator[Booking]:
 
 
 def _from_day(first: int) -> Iterator[Booking]:
-    chance = random.Random(first)
+    rng = random.Random(first)
     places = [(space, seat, start) for space in SPACE_IDS for seat in SEAT_IDS for start in STARTS]
     for day in count(first):
         for made_ms, (space, seat, start), owner, status in zip(
-            sorted(chance.choices(range((day - 14) * DAY_MS, day * DAY_MS), k=PER_DAY)),
-            chance.sample(places, PER_DAY),
-            chance.choices(PEOPLE, k=PER_DAY),
-            chance.choices(STATUSES, k=PER_DAY),
+            sorted(rng.choices(range((day - 14) * DAY_MS, day * DAY_MS), k=PER_DAY)),
+            rng.sample(places, PER_DAY),
+            rng.choices(PEOPLE, k=PER_DAY),
+            rng.choices(STATUSES, k=PER_DAY),
             strict=True,
         ):
-            text, cell = f"{made_ms:012x}{chance.getrandbits(76):019x}", day * CELLS_PER_DAY + start
+            text, cell = f"{made_ms:012x}{rng.getrandbits(76):019x}", day * CELLS_PER_DAY + start
             name = f"{text[:8]}-{text[8:12]}-7{text[12:15]}-{text[15:19]}-{text[19:]}"
             gone_ms = 0 if status == "confirmed" else (cell + (3 if status == "released" else -9)) * CELL_MS
             yield Booking(

@@ -15,14 +15,14 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from deskraft.statemachine.state import State
 from scripts.tools.benchmarks import cases, million, paired
 from scripts.tools.benchmarks.catchup import settled
 from scripts.tools.benchmarks.history import chain, instructions, past, serving
 from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.over_http import until_ready
-from scripts.tools.benchmarks.people import Asker
+from scripts.tools.benchmarks.people import Requester
 from scripts.tools.benchmarks.processes import ROOT, Nodes
 
 LIVE = 50_000  # beside the archived ones
@@ -47,14 +47,14 @@ async def run(folder: Path, chosen: argparse.Namespace) -> list[Figure]:
     found = []
     async for figure in _figures(folder, chosen):
         if figure.name.partition(":")[0] in chosen.case:
-            say(f"{figure.name}: {figure.text}")
+            log_progress(f"{figure.name}: {figure.text}")
             found.append(figure)
     return found
 
 
 async def _figures(folder: Path, chosen: argparse.Namespace) -> AsyncIterator[Figure]:
     files = (ROOT / "data" / "bench-past" if chosen.keep_past else folder) / str(chosen.past)
-    say(f"writing and indexing {chosen.past:,} past bookings")
+    log_progress(f"writing and indexing {chosen.past:,} past bookings")
     archive = past.written(files, chosen.past)
     past.index(files, archive)
     empty = None
@@ -103,7 +103,7 @@ async def _figures(folder: Path, chosen: argparse.Namespace) -> AsyncIterator[Fi
 
 def _instructions(folder: Path, files: Path, rows: int) -> list[Figure]:
     if not shutil.which("valgrind"):
-        say("growth: instructions are left out, there is no valgrind")
+        log_progress("growth: instructions are left out, there is no valgrind")
         return []
     past.written(folder / "short", SHORT_PAST)
     few = instructions.counted(folder / "short", SHORT_PAST, folder / "few.out")
@@ -117,13 +117,13 @@ def _instructions(folder: Path, files: Path, rows: int) -> list[Figure]:
 @asynccontextmanager
 async def _stopped(folder: Path, source: Path) -> AsyncIterator[Nodes]:
     with Nodes(Path(tempfile.mkdtemp(dir=folder)), SPACES, source) as nodes:
-        asker, admin = Asker(nodes.addresses[0]), await serving.log_in(nodes, "admin")
+        requester, admin = Requester(nodes.addresses[0]), await serving.log_in(nodes, "admin")
         async with asyncio.timeout(serving.WAIT_SECONDS):
             while source == ROOT:
-                if (await asker.ask("GET", "/api/v1/cluster", None, admin.header))[1]["version"] > 1:
+                if (await requester.request("GET", "/api/v1/cluster", None, admin.header))[1]["version"] > 1:
                     break
                 await asyncio.sleep(serving.POLL_SECONDS)
-        asker.close()
+        requester.close()
         await settled(nodes)
         for number in range(len(nodes.addresses)):
             nodes.kill(number)

@@ -21,7 +21,7 @@ from scripts.tools.benchmarks.history import chain
 from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.history.past import Past
 from scripts.tools.benchmarks.over_http import quantile, until_ready
-from scripts.tools.benchmarks.people import Asker, User, compose
+from scripts.tools.benchmarks.people import Requester, User, compose
 from scripts.tools.benchmarks.processes import Nodes, wait_for_quiet_disk
 
 WAIT_SECONDS = 900.0
@@ -42,16 +42,16 @@ Spans = list[tuple[float, float]]
 now = time.perf_counter
 
 
-async def _ask(
+async def _request(
     nodes: Nodes, number: int, path: str, body: object = None, header: bytes = b""
 ) -> dict[str, Any]:
     key = f"Idempotency-Key: {uuid4()}\r\n".encode()
-    with closing(Asker(nodes.addresses[number])) as asker:
-        status, answer = await asker.ask(
+    with closing(Requester(nodes.addresses[number])) as requester:
+        status, answer = await requester.request(
             "GET" if body is None else "POST", f"/api/v1/{path}", body, header + key
         )
     if status == 503 and "still being written" in answer["detail"]:  # a snapshot outlasts the request
-        return await _ask(nodes, number, path, body, header)
+        return await _request(nodes, number, path, body, header)
     if status >= 300:
         raise RuntimeError(f"{path}: {status} {answer}")
     return answer
@@ -59,7 +59,7 @@ async def _ask(
 
 async def log_in(nodes: Nodes, login: str) -> User:
     """One of the chain's people, or the administrator."""
-    answer = await _ask(nodes, 0, "auth/login", {"login": login, "password": nodes.admin_password})
+    answer = await _request(nodes, 0, "auth/login", {"login": login, "password": nodes.admin_password})
     return User(login, "", f"Authorization: Bearer {answer['access_token']}\r\n".encode())
 
 
@@ -78,7 +78,7 @@ async def figures(nodes: Nodes, past: Past, seconds: float) -> AsyncIterator[Fig
     users = [
         await log_in(nodes, f"{kind}-{number}") for number in range(LANES // 2) for kind in ("old", "new")
     ]
-    leader = list(nodes.config.nodes).index((await _ask(nodes, 0, "cluster"))["leader_id"])
+    leader = list(nodes.config.nodes).index((await _request(nodes, 0, "cluster"))["leader_id"])
     world = cases.World(users)
     world.hall_slots = (
         (chain.SPACE_IDS[0], seat, begins)
@@ -86,10 +86,10 @@ async def figures(nodes: Nodes, past: Past, seconds: float) -> AsyncIterator[Fig
         for seat in chain.SEAT_IDS
     )
     _fill_page_cache(_directory(nodes, leader))
-    with closing(Asker(nodes.addresses[leader])) as asker:
+    with closing(Requester(nodes.addresses[leader])) as requester:
         for part in (
-            _pages(asker, users, past),
-            _reports(asker, admin, past),
+            _pages(requester, users, past),
+            _reports(requester, admin, past),
             _snapshots(nodes, leader, admin, world, seconds),
             _new_member(nodes, leader, admin, world, seconds),
         ):
@@ -105,27 +105,27 @@ def _fill_page_cache(directory: Path) -> None:
                 pass
 
 
-async def _timed(asker: Asker, path: str, user: User, took_ms: list[float]) -> Any:
+async def _timed(requester: Requester, path: str, user: User, took_ms: list[float]) -> Any:
     began = now()
-    status, body = await asker.raw(compose("GET", path, b"", user.header))
+    status, body = await requester.raw(compose("GET", path, b"", user.header))
     took_ms.append((now() - began) * 1000)
     if status != 200:
         raise RuntimeError(f"{path}: {status} {body[:300]!r}")
     return json.loads(body)
 
 
-async def _pages(asker: Asker, users: list[User], past: Past) -> AsyncIterator[Figure]:
+async def _pages(requester: Requester, users: list[User], past: Past) -> AsyncIterator[Figure]:
     """Everybody reads all of their history, so each page is read for the first time; the newest one also again."""
     took: dict[str, list[float]] = defaultdict(list)
     path = f"/history?limit={chain.PAGE}"
     for user in users:
         kind, number = user.login.split("-")
-        page = await _timed(asker, path, user, took[kind])
+        page = await _timed(requester, path, user, took[kind])
         for _ in range(ROUNDS):
-            await _timed(asker, path, user, took[f"{kind} again"])
+            await _timed(requester, path, user, took[f"{kind} again"])
         ids = {each["id"] for each in page["items"]}
         while page["next"]:
-            page = await _timed(asker, f"{path}&cursor={page['next']}", user, took["deep"])
+            page = await _timed(requester, f"{path}&cursor={page['next']}", user, took["deep"])
             ids.update(each["id"] for each in page["items"])
         if kind == "old" and len(ids) < past.counts[chain.PEOPLE[int(number)]]:
             raise RuntimeError(f"the history of {user.login} has only {len(ids)} bookings")
@@ -137,21 +137,21 @@ async def _pages(asker: Asker, users: list[User], past: Past) -> AsyncIterator[F
     yield Figure("deep page, p99", quantile(sorted(took["deep"]), 0.99), "ms")
 
 
-async def _metrics(asker: Asker) -> dict[str, float]:
-    _, text = await asker.raw(compose("GET", "/metrics", b"", b""))
+async def _metrics(requester: Requester) -> dict[str, float]:
+    _, text = await requester.raw(compose("GET", "/metrics", b"", b""))
     lines = (line.rpartition(" ") for line in text.decode().splitlines() if line.startswith("deskraft_"))
     return {name.removeprefix("deskraft_"): float(value) for name, _, value in lines}
 
 
-async def _reports(asker: Asker, admin: User, past: Past) -> AsyncIterator[Figure]:
+async def _reports(requester: Requester, admin: User, past: Past) -> AsyncIterator[Figure]:
     last = date(1970, 1, 1) + timedelta(days=past.end_day - 1)
     days = f"from={last - timedelta(days=364)}&to={last}"
     rows = min(past.rows, 365 * chain.PER_DAY - -past.rows % chain.PER_DAY)
     for query, goal in REPORTS:
-        before, took = await _metrics(asker), list[float]()
+        before, took = await _metrics(requester), list[float]()
         for _ in range(3):
-            answer = await _timed(asker, f"/api/v1/admin/reports/{query}&{days}", admin, took)
-        grown = {name: value - before.get(name, 0) for name, value in (await _metrics(asker)).items()}
+            answer = await _timed(requester, f"/api/v1/admin/reports/{query}&{days}", admin, took)
+        grown = {name: value - before.get(name, 0) for name, value in (await _metrics(requester)).items()}
         if (
             query == "bookings?by=day"
             and sum(answer["total"][each] for each in ("bookings", "cancelled", "no_shows")) != rows
@@ -199,7 +199,7 @@ async def _snapshots(
     async with _booking(world, nodes.addresses) as load:
         while len(during) < ROUNDS or sum(end - began for began, end in during) < seconds:
             began = now()
-            await _ask(nodes, leader, "cluster/snapshot", {}, admin.header)
+            await _request(nodes, leader, "cluster/snapshot", {}, admin.header)
             took.append(now() - began)
             await asyncio.sleep(RECLAIM_SECONDS)
             during.append((began, now()))
@@ -224,7 +224,7 @@ async def _new_member(
         nodes.kill(new)
         shutil.rmtree(directory)
         await asyncio.to_thread(wait_for_quiet_disk, directory.parent, seconds / 2)
-        await _ask(nodes, leader, f"cluster/members/{directory.name}/replace", {}, admin.header)
+        await _request(nodes, leader, f"cluster/members/{directory.name}/replace", {}, admin.header)
         nodes.restart(new)
 
     async def fetches(number: int) -> None:
@@ -248,8 +248,8 @@ async def _new_member(
         yield figure
     nodes.restart(new)
     await fetches(len(files()) + 1)
-    with closing(Asker(address)) as asker:
-        if len(fetched) < whole - 1 and (await _metrics(asker))["archive_fetched_segments_total"] >= len(
+    with closing(Requester(address)) as requester:
+        if len(fetched) < whole - 1 and (await _metrics(requester))["archive_fetched_segments_total"] >= len(
             files()
         ):
             raise RuntimeError("the transfer began anew after a restart")
@@ -268,8 +268,8 @@ async def _indexing(nodes: Nodes, new: int, world: cases.World, seconds: float) 
     async with _booking(world, [each for each in nodes.addresses if each != address]) as load:
         await asyncio.sleep(1.0)  # it samples the load once a second
         during = await _span(seconds)
-        with closing(Asker(address)) as asker:
-            seen = await _metrics(asker)
+        with closing(Requester(address)) as requester:
+            seen = await _metrics(requester)
         if seen["archive_indexed_rows"] >= seen["archive_rows"]:
             return
         nodes.kill(new)

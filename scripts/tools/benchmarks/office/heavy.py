@@ -16,7 +16,7 @@ import uvloop
 
 from deskraft.client._async_client import Client
 from deskraft.client.models import BackupSchedule
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from deskraft.node.config.authority import Authority
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
@@ -90,7 +90,7 @@ async def _report_for_ever(admin: Administrator, world: cases.World, took: list[
     path = f"/api/v1/admin/reports/occupancy?space_id={SPACE_ID}&from={last - timedelta(days=364)}&to={last}&by=seat"
     while True:
         began = time.perf_counter()
-        await admin.ask("GET", path)
+        await admin.request("GET", path)
         took.append(time.perf_counter() - began)
 
 
@@ -113,7 +113,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         await admin.furnish(world, SEATS)
         async with Client([f"http://{host}:{port}" for host, port in nodes.addresses]) as client:
             await client.login("admin", nodes.admin_password)
-            say(f"importing {PAST_DAYS * PAST_PEOPLE:,} past bookings")
+            log_progress(f"importing {PAST_DAYS * PAST_PEOPLE:,} past bookings")
             await client.import_table("bookings", _past(world), history=True)
             await _enter_past(nodes, world)
             spawning = multiprocessing.get_context("spawn")
@@ -138,13 +138,13 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
 
 async def _enter_past(nodes: Nodes, world: cases.World) -> None:
     """Check that the past has arrived, and make it known to the audit."""
-    asker = people.Asker(nodes.addresses[0])
+    requester = people.Requester(nodes.addresses[0])
     for user in world.users[:PAST_PEOPLE]:
-        found = await people.bookings_of(asker, user)
+        found = await people.bookings_of(requester, user)
         if len(found) != PAST_DAYS:
             raise SetupFailedError(f"{user.login} has {len(found)} of {PAST_DAYS} past bookings")
         world.ledger.earlier.update(found)
-    asker.close()
+    requester.close()
 
 
 async def _measure(

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, over_http, paired, people, report
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.goals.table import OFFICE_CALLS, OFFICE_SEATS, shown
@@ -34,7 +34,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         turns: list[tuple[paired.System, int, Office, list[Round]]] = []
         clusters = []
         for name in paired.names_of_nodes(chosen):
-            say(f"starting {name}")
+            log_progress(f"starting {name}")
             own_folder = Path(tempfile.mkdtemp(dir=folder))
             nodes = stack.enter_context(
                 paired.nodes_of(name, own_folder, [*map(space, OFFICE_SEATS)], chosen)
@@ -45,7 +45,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
                 await admin.furnish(world, seats)
                 turns.append((paired.System(name, nodes, world), seats, Office(world, seats), []))
         for number in range(chosen.rounds):
-            say(f"case office, round {number + 1} of {chosen.rounds}")
+            log_progress(f"case office, round {number + 1} of {chosen.rounds}")
             for system, _, script, rounds in turns[:: -1 if number % 2 else 1]:
                 rounds.append(await one_round(system, script, chosen.seconds / chosen.rounds))
         for nodes, world in clusters:

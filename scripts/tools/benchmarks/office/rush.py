@@ -11,11 +11,11 @@ from pathlib import Path
 
 import msgspec
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.office.workload import BOOKED_SLOTS, POLICY, Administrator, space, start_of
-from scripts.tools.benchmarks.people import Asker, SetupFailedError, compose
+from scripts.tools.benchmarks.people import Requester, SetupFailedError, compose
 from scripts.tools.benchmarks.processes import Nodes
 from scripts.tools.cluster.listeners import allow_descriptors
 
@@ -33,20 +33,20 @@ async def run(folder: Path, _: Namespace) -> dict[str, float]:
     office = space(1_000)
     desks, path = office["seats"][:DESKS], f"/api/v1/admin/spaces/{office['id']}"
     with Nodes(folder, [office]) as nodes:
-        say(f"registering and logging in {PEOPLE:,} users (two argon2 hashes each)")
+        log_progress(f"registering and logging in {PEOPLE:,} users (two argon2 hashes each)")
         world, admin = await common.world_on(nodes, PEOPLE), Administrator(nodes)
-        await admin.ask("POST", "/api/v1/admin/groups", {"id": "team", "name": "Team"})
-        await admin.ask(
+        await admin.request("POST", "/api/v1/admin/groups", {"id": "team", "name": "Team"})
+        await admin.request(
             "POST", f"{path}/seat-changes", {"change": [{"id": each, "zone": "window"} for each in desks]}
         )
         zone = {"zone": "window", "groups": ["team"]}
-        await admin.ask("PATCH", path, {"policy": POLICY, "zone_rules": [zone]})
+        await admin.request("PATCH", path, {"policy": POLICY, "zone_rules": [zone]})
         wanted = random.Random(cases.SEED).sample(desks * (PEOPLE // DESKS), PEOPLE)
-        askers = [Asker(nodes.addresses[user % len(nodes.addresses)]) for user in range(PEOPLE)]
-        for asker in askers:  # their pages are open
-            await asker.raw(compose("GET", "/livez", b"", b""))
+        askers = [Requester(nodes.addresses[user % len(nodes.addresses)]) for user in range(PEOPLE)]
+        for requester in askers:  # their pages are open
+            await requester.raw(compose("GET", "/livez", b"", b""))
 
-        async def ask(user: int, due: float) -> common.Answer:
+        async def send_request(user: int, due: float) -> common.Answer:
             slot = office["id"], wanted[user], start_of(world, 0, 2)
             place = dict(zip(("space_id", "seat_id", "starts_at"), slot, strict=True), slots=BOOKED_SLOTS)
             request = world.post(user, "/api/v1/bookings", msgspec.json.encode(place))
@@ -56,16 +56,16 @@ async def run(folder: Path, _: Namespace) -> dict[str, float]:
                 raise RuntimeError(wrong)
             return common.Answer(due, time.monotonic() - due, status, body)
 
-        if b"reserved" not in (early := await ask(0, time.monotonic())).body:
+        if b"reserved" not in (early := await send_request(0, time.monotonic())).body:
             raise SetupFailedError(f"the zone is open too early: {early.status} {early.body[:200]!r}")
         term = await admin.term()
-        await admin.ask("PATCH", path, {"zone_rules": [zone | {"release_minutes": RELEASE_MINUTES}]})
+        await admin.request("PATCH", path, {"zone_rules": [zone | {"release_minutes": RELEASE_MINUTES}]})
         opened = time.monotonic()
         answers = await asyncio.gather(
-            *(ask(user, opened + user * SECONDS / PEOPLE) for user in range(PEOPLE))
+            *(send_request(user, opened + user * SECONDS / PEOPLE) for user in range(PEOPLE))
         )
-        for asker in askers:
-            asker.close()
+        for requester in askers:
+            requester.close()
         statuses = Counter(each.status for each in answers)
         if statuses != {201: DESKS, 409: PEOPLE - DESKS}:
             raise RuntimeError(f"the rush ended with the statuses {dict(statuses)}")

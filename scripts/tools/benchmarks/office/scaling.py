@@ -10,7 +10,7 @@ from itertools import product
 from pathlib import Path
 from statistics import median
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks import cases, over_http, paired
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.load import Load
@@ -53,7 +53,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
                 for number in range(sum(VOTERS))
             ]
         except OSError as error:
-            say(f"scaling: skipped, because no CPU quota can be set: {error}")
+            log_progress(f"scaling: skipped, because no CPU quota can be set: {error}")
             return {}
         systems, pids = [], []
         for voters in VOTERS:
@@ -68,7 +68,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             (group / "cgroup.procs").write_text(str(pid))
         rates = {(people, system.name): list[float]() for people in PEOPLE for system in systems}
         for number in range(chosen.rounds):
-            say(f"case scaling, round {number + 1} of {chosen.rounds}")
+            log_progress(f"case scaling, round {number + 1} of {chosen.rounds}")
             for people, system in product(PEOPLE, systems[:: -1 if number % 2 else 1]):
                 rates[people, system.name].append(await _rate(system, people, chosen.seconds / chosen.rounds))
     five, three = (

@@ -15,7 +15,7 @@ from scripts.tools.benchmarks import cases
 from scripts.tools.benchmarks.goals.table import OFFICE_CALLS
 from scripts.tools.benchmarks.load import Request
 from scripts.tools.benchmarks.over_http import quantile
-from scripts.tools.benchmarks.people import INSTANT_FORMAT, Asker, SetupFailedError, compose
+from scripts.tools.benchmarks.people import INSTANT_FORMAT, Requester, SetupFailedError, compose
 from scripts.tools.benchmarks.processes import Nodes
 
 DAYS = 5
@@ -48,33 +48,33 @@ class Administrator:
         self._nodes = nodes
         self._header = b""
 
-    async def ask(self, method: str, path: str, body: object = None) -> dict[str, Any]:
+    async def request(self, method: str, path: str, body: object = None) -> dict[str, Any]:
         """One request that has to succeed."""
-        asker = Asker(self._nodes.addresses[0])
+        requester = Requester(self._nodes.addresses[0])
         try:
             if not self._header:
                 login = {"login": "admin", "password": self._nodes.admin_password}
-                _, tokens = await asker.ask("POST", "/api/v1/auth/login", login)
+                _, tokens = await requester.request("POST", "/api/v1/auth/login", login)
                 self._header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
-            status, answer = await asker.ask(method, path, body, self._header)
+            status, answer = await requester.request(method, path, body, self._header)
         finally:
-            asker.close()
+            requester.close()
         if status >= 300:
             raise SetupFailedError(f"{method} {path}: {status} {answer}")
         return answer
 
     async def term(self) -> int:
         """It rises with each election."""
-        return int((await self.ask("GET", "/api/v1/cluster"))["term"])
+        return int((await self.request("GET", "/api/v1/cluster"))["term"])
 
     async def furnish(self, world: cases.World, seats: int) -> None:
         """Turn the rules on. Each seat gets one booking a day, of a random length: half the day on average."""
-        office, chance, items = space(seats), random.Random(cases.SEED), []
-        await self.ask("PATCH", f"/api/v1/admin/spaces/{office['id']}", {"policy": POLICY})
+        office, rng, items = space(seats), random.Random(cases.SEED), []
+        await self.request("PATCH", f"/api/v1/admin/spaces/{office['id']}", {"policy": POLICY})
         for day in range(DAYS):
             for seat_id in office["seats"]:
-                if slots := chance.randint(0, SLOTS):
-                    starts_at = start_of(world, day, chance.randint(0, SLOTS - slots))
+                if slots := rng.randint(0, SLOTS):
+                    starts_at = start_of(world, day, rng.randint(0, SLOTS - slots))
                     items.append(
                         {"space_id": office["id"], "seat_id": seat_id, "starts_at": starts_at, "slots": slots}
                     )
@@ -82,7 +82,7 @@ class Administrator:
 
         async def book() -> None:
             while baskets:
-                await self.ask("POST", "/api/v1/bookings/basket", {"items": baskets.pop()})
+                await self.request("POST", "/api/v1/bookings/basket", {"items": baskets.pop()})
 
         await asyncio.gather(*(book() for _ in range(10)))
 
@@ -147,7 +147,7 @@ class Office(cases.Case):
         return compose("GET", path, b"", world.users[user].header + gzip)
 
     def done(self, user: int, request: Request, status: int, body: bytes) -> str | None:
-        """Judge the answer, and choose the next call."""
+        """Check the answer, and choose the next call."""
         person = self._people[user]
         self.answers.append((person.call, time.perf_counter() - person.sent_at))
         match person.call:

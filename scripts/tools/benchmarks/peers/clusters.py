@@ -56,10 +56,10 @@ class Peer(Servers):
         """Which member of etcd or rqlite leads. Raises SetupFailedError."""
         for number, port in enumerate(self._ports):
             if self._kind == "etcd":
-                status = json.loads(_ask(port, "/v3/maintenance/status", {}))
+                status = json.loads(_request(port, "/v3/maintenance/status", {}))
                 if status.get("leader") == status["header"]["member_id"]:
                     return number
-            elif json.loads(_ask(port, "/status"))["store"]["raft"]["state"] == "Leader":
+            elif json.loads(_request(port, "/status"))["store"]["raft"]["state"] == "Leader":
                 return number
         raise SetupFailedError(f"{self._kind} has no leader")
 
@@ -74,7 +74,7 @@ class Peer(Servers):
         return total
 
 
-def _ask(port: int, path: str, body: object = None) -> bytes:
+def _request(port: int, path: str, body: object = None) -> bytes:
     """Asks again while the store is starting."""
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     data = None if body is None else json.dumps(body).encode()
@@ -91,9 +91,9 @@ def _ask(port: int, path: str, body: object = None) -> bytes:
 
 def _wait_for(text: str, log: Path) -> None:
     give_up_at = time.monotonic() + START_SECONDS
-    while text not in (said := log.read_text()):
+    while text not in (output := log.read_text()):
         if time.monotonic() > give_up_at:
-            raise SetupFailedError(f"{log.stem} has not started: {said[-1000:]}")
+            raise SetupFailedError(f"{log.stem} has not started: {output[-1000:]}")
         time.sleep(0.1)
 
 
@@ -177,9 +177,9 @@ def rqlite(folder: Path) -> Iterator[Peer]:
             ]  # fmt: skip
             daemons.append(Daemon(stack, command, folder / f"rqlite{number}.log"))
         for port in ports[:3]:
-            _ask(port, "/readyz")
-        if b'"error"' in (said := _ask(ports[0], "/db/execute", SQLITE_SCHEMA.split(";")[:-1])):
-            raise SetupFailedError(f"rqlite: {said!r}")
+            _request(port, "/readyz")
+        if b'"error"' in (result := _request(ports[0], "/db/execute", SQLITE_SCHEMA.split(";")[:-1])):
+            raise SetupFailedError(f"rqlite: {result!r}")
         yield stack.enter_context(Peer("rqlite", ports[:3], daemons))
 
 

@@ -72,7 +72,7 @@ from scripts.tools.model.builders import DAY_MS
 
 NEW_HASH = secret_hash("new")
 CLAIMS = sso.Claims(PROVIDER.id, PROVIDER.issuer, "new", "sid", "new", "new", "new@example.com", ())
-ASK_RESET = AskReset("new", NEW_HASH, MEMBER, "network")
+REQUEST_RESET = AskReset("new", NEW_HASH, MEMBER, "network")
 
 fixed(RegisterUser("new", "new", "new", "hash", invitation=secret_hash("i0")))
 fixed(OpenSession("new", REGULAR, f"hash-{REGULAR}", "stronger", DAY_MS))
@@ -96,7 +96,7 @@ fixed(CountLogIns(tuple((f"l{number}", 1) for number in range(limits.MAX_KEYS_CO
 fixed(NoteAct("member-added", "n4", ""))
 fixed(OpenCalendar("new", NEW_HASH), by=MEMBER)
 fixed(CloseCalendar("own"), by=MEMBER)
-fixed(ASK_RESET)
+fixed(REQUEST_RESET)
 
 fixed(DeleteAccount(REGULAR))
 fixed(
@@ -179,7 +179,7 @@ def _import_people(office: Office) -> Command:
 
 @command(FinishReset)
 def _finish_reset(office: Office) -> Command:
-    office.prepare(ASK_RESET)
+    office.prepare(REQUEST_RESET)
     return FinishReset(NEW_HASH, "new")
 
 
@@ -189,7 +189,7 @@ def _disown(office: Office) -> Command:
 
 
 @command(sso.AnswerApplicant)
-def _answer_applicant(office: Office) -> Command:
+def _decide_applicant(office: Office) -> Command:
     names = [f"new{number}" for number in range(office.size.table(limits.MAX_APPLICANTS))]
     for name in names:
         office.state.sso.add_applicant(sso.Applicant(name, replace(CLAIMS, subject=name), office.now_ms))

@@ -27,8 +27,8 @@ from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Dec
 from deskraft.statemachine.delivery.address_consent.rules import DECLINED_MS
 from deskraft.statemachine.delivery.calendars.model import OpenCalendar
 from deskraft.statemachine.delivery.notifications.model import Notifications
-from deskraft.statemachine.delivery.sinks.letters import DeadLetter, PendingRetry
 from deskraft.statemachine.delivery.sinks.model import CreateWebhook
+from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
 from deskraft.statemachine.spaces.kiosks.model import AddKiosk
 from deskraft.statemachine.spaces.pictures.model import PutPicture
 from scripts.tools.benchmarks.worst import passes
@@ -92,9 +92,9 @@ def _add_groups(office: Office) -> None:
         accounts.put_group(Group(group_id, group_id, REVISION))
     room = limits.MAX_GROUP_MEMBERS - limits.MAX_GROUP_CHANGES
     for person in office.people[-min(room, len(office.people) // 2) :]:
-        accounts.put_standing(AccountStatus(person, groups=tuple(office.groups[:2])))
+        accounts.put_account_status(AccountStatus(person, groups=tuple(office.groups[:2])))
     for person in office.people[-office.size.table(1_000) :]:
-        accounts.put_standing(AccountStatus(person, groups=tuple(office.groups[:2]), staff_of=(SPACE,)))
+        accounts.put_account_status(AccountStatus(person, groups=tuple(office.groups[:2]), staff_of=(SPACE,)))
 
 
 def _add_people(office: Office) -> None:

@@ -88,7 +88,7 @@ fixed(RemovePicture(SPACE, ""))
 
 
 @command(BirthCluster)
-def _birth(office: Office) -> Command:
+def _bootstrap_command(office: Office) -> Command:
     version, office.state = office.state.version, State()
     office.state.version = version
     first = NewSpace("first", "First", "UTC", 0, 1440, 60, seats(office.size.seats))
@@ -313,12 +313,12 @@ def _fill_with_parts(office: Office) -> tuple[str, ...]:
     """Nearly as many images and parts as there may be. Returns the parts that are still unused."""
     parts: tuple[str, ...] = ()
     for floor in range(office.size.request(limits.MAX_PICTURES - 1)):
-        pieces = [f"{floor}.{number}".encode() for number in range(limits.MAX_PICTURE_PARTS)]
-        for piece in pieces:
-            office.state.spaces.put_picture_part(PicturePart(part_id(piece), piece, office.state.now_ms))
+        chunks = [f"{floor}.{number}".encode() for number in range(limits.MAX_PICTURE_PARTS)]
+        for chunk in chunks:
+            office.state.spaces.put_picture_part(PicturePart(part_id(chunk), chunk, office.state.now_ms))
         if parts:
             office.prepare(replace(PICTURE, floor=str(floor), content=b"", parts=parts))
-        parts = tuple(map(part_id, pieces))
+        parts = tuple(map(part_id, chunks))
     return parts
 
 

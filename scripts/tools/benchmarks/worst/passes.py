@@ -94,7 +94,7 @@ def _expire(office: Office) -> None:
 
 
 @timer("archive", "a retention period reaches a full ledger")
-def _forget_places(office: Office) -> None:
+def _purge_places(office: Office) -> None:
     state, ledger = office.state, office.state.passes.ledger
     state.spaces.put_rules(replace(state.spaces.rules[SPACE], keep_history_months=1))
     for number, line in list(ledger.items()):

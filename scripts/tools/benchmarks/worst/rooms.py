@@ -50,9 +50,9 @@ def _meetings(office: Office, count: int) -> list[str]:
     attendees = (Attendee(1, MEMBER, "", ""), *guests)
     bookings = [office.add_booking(REGULAR, 0, cell(EMPTY_DAY, hour)) for hour in range(count)]
     for each in bookings:
-        told = notices.announced(office.state, each)
+        result = notices.announced(office.state, each)
         office.state.meetings.put(
-            Meeting(each.id, attendees, len(attendees), "en", told, notices.forget_at_ms(each)), REGULAR
+            Meeting(each.id, attendees, len(attendees), "en", result, notices.forget_at_ms(each)), REGULAR
         )
     return [each.id for each in bookings]
 
@@ -109,8 +109,8 @@ def _erase_attendee(office: Office) -> Command:
 def _announce(office: Office) -> None:
     for booking_id in _meetings(office, office.size.request(2 * limits.MAX_DUE_PER_ENTRY)):
         meeting = office.state.meetings.by_booking[booking_id]
-        told = replace(meeting.announced, status="requested")
-        office.state.meetings.put(replace(meeting, announced=told, changed_ms=office.now_ms), REGULAR)
+        result = replace(meeting.announced, status="requested")
+        office.state.meetings.put(replace(meeting, announced=result, changed_ms=office.now_ms), REGULAR)
 
 
 read("/api/v1/rooms", f"?date={date_of(EMPTY_DAY)}&time=10:00", by=MEMBER)

@@ -12,7 +12,7 @@ from functools import partial
 from multiprocessing.connection import Connection
 from typing import TypeVar
 
-from deskraft.demo import say
+from deskraft.demo import log_progress
 from scripts.tools.benchmarks.worst import (  # noqa: F401 - they declare cases
     account_commands,
     accounts,
@@ -77,11 +77,11 @@ def main(chosen: Namespace) -> int:
     """Print the table. 1: a case did not do what it declares; 2: no case has such a name. A missed target is only reported."""
     cases = names(chosen.only or ("",))
     if not cases:
-        say(f"no worst case has one of these in its name: {', '.join(chosen.only)}")
+        log_progress(f"no worst case has one of these in its name: {', '.join(chosen.only)}")
         return 2
     found: dict[str, dict[str, Work]] = {name: {} for name in cases}
     for size in chosen.sizes:
-        say(f"worst cases, size {size}: building the state")
+        log_progress(f"worst cases, size {size}: building the state")
         gc.disable()
         office = accounts.fill(Office(SIZES[size]))
         gc.freeze()
@@ -89,7 +89,7 @@ def main(chosen: Namespace) -> int:
         for done, (name, work) in enumerate(measure(office, cases, Meter(), chosen.seconds), 1):
             found[name][size] = work
             if done % 25 == 0:
-                say(f"worst cases, size {size}: {done} of {len(cases)}")
+                log_progress(f"worst cases, size {size}: {done} of {len(cases)}")
     print(table(found, chosen.sizes), flush=True)
     if chosen.json is not None:
         chosen.json.write_text(json.dumps(found, default=asdict, indent=1) + "\n")

@@ -72,7 +72,7 @@ async def write_backlog(
         listen=("127.0.0.1", 0),
         secret=secret,
         introduce=lambda: introduction,
-        judge=lambda _: Verdict("not-a-member", final=False, index=0),
+        check=lambda _: Verdict("not-a-member", final=False, index=0),
         on_frame=lambda _peer, _payload: None,
         on_up=linked.add,
         on_down=linked.discard,

@@ -1,8 +1,8 @@
 """Abusive clients: log-in bursts, hashing floods, idempotency keys that fill the memory, stalled readers.
 
 Each comes from an address of its own (Linux answers for the whole of 127/8), because nodes identify anonymous clients by address. The storm's
-own people share another one, as an office does, and what counts is how they are served meanwhile (`scripts.tools.chaos.judge.honest`). Where an abuse
-can see by itself that it was not bounded, it says so as well.
+own people share another one, as an office does, and what counts is how they are served meanwhile (`scripts.tools.chaos.checker.honest`). Where an
+abuse can see by itself that it was not bounded, it says so as well.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ async def log_in_burst(at: Field, seconds: float) -> None:
         async with _anonymous_client("127.66.1.1") as send:
             until = time.monotonic() + max(seconds, BURST_SECONDS)
             while time.monotonic() < until:
-                said = await asyncio.gather(
+                responses = await asyncio.gather(
                     *(
                         send(
                             nodes[number % len(nodes)],
@@ -79,17 +79,17 @@ async def log_in_burst(at: Field, seconds: float) -> None:
                         for number in range(GUESSES_AT_ONCE)
                     )
                 )
-                looked_at += sum(status == 401 for status, _ in said)
+                looked_at += sum(status == 401 for status, _ in responses)
                 await asyncio.sleep(0.2)
     if looked_at > MOST_GUESSES_OF_LOG + MOST_GUESSES_OF_NODE * len(nodes):
         at.wrong.append(f"log-in-burst: {looked_at} passwords of one login were looked at at once")
 
 
 async def hash_flood(at: Field, seconds: float) -> None:
-    """One address asks a node for more hashes than it can make: log-ins of ever other people, and passwords to be judged."""
+    """One address asks a node for more hashes than it can make: log-ins of ever other people, and passwords to be checked."""
     node = at.victim()
 
-    async def ask(send: Callable[..., Awaitable[tuple[int, Any]]], until: float) -> None:
+    async def request(send: Callable[..., Awaitable[tuple[int, Any]]], until: float) -> None:
         while time.monotonic() < until:
             login = f"nobody-{at.rng.getrandbits(40):x}"
             path = at.rng.choice((LOG_IN, REGISTER))
@@ -100,7 +100,7 @@ async def hash_flood(at: Field, seconds: float) -> None:
     with at.striking("hash-flood", node.id, down=False):
         async with _anonymous_client("127.66.2.1") as send:
             until = time.monotonic() + seconds
-            await asyncio.gather(*(ask(send, until) for _ in range(HASHES_AT_ONCE)))
+            await asyncio.gather(*(request(send, until) for _ in range(HASHES_AT_ONCE)))
 
 
 async def key_flood(at: Field, seconds: float) -> None:
@@ -115,8 +115,8 @@ async def key_flood(at: Field, seconds: float) -> None:
         while not token and time.monotonic() < until:
             node = at.rng.choice(nodes)
             await send(node, REGISTER, credentials, Idempotency_Key=login)
-            status, said = await send(node, LOG_IN, credentials)
-            token = said["access_token"] if status == 200 else ""
+            status, response = await send(node, LOG_IN, credentials)
+            token = response["access_token"] if status == 200 else ""
 
         async def write() -> None:
             nonlocal until

@@ -14,7 +14,7 @@ from deskraft.node.archive.index import remove
 from deskraft.node.archive.indexer import INDEX_NAME
 from scripts.tools.chaos.faults.damage import flip
 from scripts.tools.chaos.faults.field import READY_SECONDS, Field, again
-from scripts.tools.chaos.faults.operators import ask_for_snapshot
+from scripts.tools.chaos.faults.operators import request_snapshot
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
 PAGE_BYTES = 4096  # of SQLite
@@ -62,7 +62,7 @@ def _content(path: Path) -> bytes | None:
 async def damaged_archive(at: Field, _seconds: float) -> None:
     """A segment is fetched from another member. Does not strike before the first one is written."""
     node = at.victim()
-    await ask_for_snapshot(at, node)
+    await request_snapshot(at, node)
     files = sorted(node.data_dir.glob("archive-*.arc"))
     if not (files and at.up(node.id)):
         return

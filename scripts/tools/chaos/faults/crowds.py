@@ -80,7 +80,7 @@ def complaints(member: str, heard: list[list[tuple[int, int]]]) -> list[str]:
     ]
     everything = sorted({place for one in heard for place in one})
     for one in heard:
-        # Whoever came or was cut off a moment earlier hears a piece of the whole, and a piece has no holes.
+        # Whoever came or was cut off a moment earlier hears a chunk of the whole, and a chunk has no holes.
         inside = [place for place in everything if one and one[0] <= place <= one[-1]]
         if inside != one:
             wrong.append(f"a stream of {member} missed {sorted(set(inside) - set(one))[:3]}")

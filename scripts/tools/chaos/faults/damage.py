@@ -19,7 +19,7 @@ from pathlib import Path
 from deskraft.node.storage.wal import SECTOR_BYTES, encode_frame, frame_size_bytes, scan_segment
 from scripts.tools.chaos.faults.fail_stops import check_end
 from scripts.tools.chaos.faults.field import READY_SECONDS, Field, again
-from scripts.tools.chaos.faults.operators import ask_for_snapshot, fetch_anew
+from scripts.tools.chaos.faults.operators import fetch_anew, request_snapshot
 from scripts.tools.cluster.cluster import NodeProcess
 
 JOURNAL = re.compile(r"journal-\d+\.seg: (the frame at byte \d+ is damaged|\d+ bytes of \d+ are left of it)")
@@ -124,7 +124,7 @@ async def damaged_snapshot(at: Field, _seconds: float) -> None:
     """The newest snapshot is damaged: the member refuses to start, and is fetched anew."""
     node = at.victim()
     with at.striking("damaged-snapshot", node.id):
-        await ask_for_snapshot(at, node)
+        await request_snapshot(at, node)
         node.kill()
         if not list(node.data_dir.glob("snapshot-*.dsk")):
             await again(at, [node])

@@ -17,7 +17,7 @@ from pathlib import Path
 from deskraft.node.storage.disk_watch import SYNC_SECONDS
 from scripts.tools.chaos.faults.fail_stops import bring_back, check_end, watch_for_the_end
 from scripts.tools.chaos.faults.field import Field, again
-from scripts.tools.chaos.faults.operators import ask_for_snapshot
+from scripts.tools.chaos.faults.operators import request_snapshot
 from scripts.tools.chaos.faults.stage import FOR_EVER, traced
 
 FULL = re.compile(r"No space left on device")
@@ -26,7 +26,7 @@ SILENT = re.compile(r"the disk failed: a call has not returned")
 REPLACED_SECONDS, STOP_SECONDS = 3.0, 10.0  # promised in docs/operating/runbook.md
 WRITES, SYNCS = "pwritev,pwritev2", "fsync,fdatasync"
 FILLER = "filler"
-PIECE_BYTES = 1 << 20
+CHUNK_BYTES = 1 << 20
 KEPT_BYTES = 16 << 20  # of the room, for what the file system itself needs; the rest of it is written
 NEARLY_BYTES = 64 << 20  # less than the reserve of `node.storage.disk_space`, and room for a snapshot
 NOTICED_SECONDS = 10.0
@@ -42,10 +42,10 @@ def fill(folder: Path, left_bytes: int) -> Path:
         size = max(0, room.f_bavail * room.f_frsize - KEPT_BYTES)
         if size:
             os.posix_fallocate(descriptor, 0, size)
-        for piece in (PIECE_BYTES, 512):
+        for chunk in (CHUNK_BYTES, 512):
             try:
                 while True:
-                    size += os.write(descriptor, bytes(piece))
+                    size += os.write(descriptor, bytes(chunk))
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise
@@ -65,7 +65,7 @@ async def full(at: Field, seconds: float) -> None:
             if at.rng.random() < 0.3:
                 node.kill()
                 node.start()
-            asking = asyncio.create_task(ask_for_snapshot(at, node))
+            asking = asyncio.create_task(request_snapshot(at, node))
             await watch_for_the_end(node, seconds)
             asking.cancel()
             await asyncio.gather(asking, return_exceptions=True)
@@ -89,26 +89,26 @@ def fill_but(folder: Path, left_bytes: int) -> Path:
 async def all_nearly_full(at: Field, seconds: float) -> None:
     """The disks of all members have less than their reserve left: what grows is refused, all else goes on, and they come back by themselves."""
 
-    async def until_all_say(low: bool) -> None:
-        async def said() -> bool:
+    async def until_all_report(low: bool) -> None:
+        async def is_reported() -> bool:
             statuses = await at.cluster.statuses()
             words = [each.disk_low for status in statuses.values() for each in status.members]
             return len(statuses) == len(at.stage.disks) and all(word == low for word in words)
 
         try:
-            await at.cluster.wait_until(said, NOTICED_SECONDS, f"all disks low: {low}")
+            await at.cluster.wait_until(is_reported, NOTICED_SECONDS, f"all disks low: {low}")
         except TimeoutError as error:
             at.wrong.append(f"disks-full: {error}")
 
     with at.striking("disks-full", *at.stage.disks, down=False):
         fillers = [await asyncio.to_thread(fill_but, each, NEARLY_BYTES) for each in at.stage.disks.values()]
         try:
-            await until_all_say(low=True)
+            await until_all_report(low=True)
             await asyncio.sleep(seconds)
         finally:
             for filler in fillers:
                 filler.unlink()
-        await until_all_say(low=False)
+        await until_all_report(low=False)
 
 
 async def error(at: Field, seconds: float) -> None:
@@ -119,7 +119,7 @@ async def error(at: Field, seconds: float) -> None:
     with at.striking("disk-error", node.id):
         try:
             async with traced(node.pid, calls, f"error=EIO{once}"):
-                asking = asyncio.create_task(ask_for_snapshot(at, node))
+                asking = asyncio.create_task(request_snapshot(at, node))
                 await watch_for_the_end(node, seconds)
                 asking.cancel()
                 await asyncio.gather(asking, return_exceptions=True)

@@ -18,10 +18,10 @@ LINE = "deskraft node: "
 
 def check_end(at: Field, node: NodeProcess, kind: str, expected: re.Pattern[str]) -> None:
     """The member has ended: by itself, with the right code, and saying why in one line."""
-    said = [line for line in node.last_run() if line.startswith(LINE)]
-    if node.exit_status != FAILED or len(said) != 1 or not expected.search(said[0]):
+    lines = [line for line in node.last_run() if line.startswith(LINE)]
+    if node.exit_status != FAILED or len(lines) != 1 or not expected.search(lines[0]):
         at.wrong.append(
-            f"{kind}: {node.id} ended with status {node.exit_status}, saying {said}: {node.tail(8)}"
+            f"{kind}: {node.id} ended with status {node.exit_status}, saying {lines}: {node.tail(8)}"
         )
 
 

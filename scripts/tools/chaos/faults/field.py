@@ -21,7 +21,7 @@ from scripts.tools.chaos.wires import Network
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
 
 READY_SECONDS = 60.0
-ROOM_NOTICED_SECONDS = 5.0
+DISK_SPACE_NOTICED_SECONDS = 5.0
 HEAVY = ("heavy-member", "heavy-administrator")
 # no fault of the cluster's: people who mean harm
 ABUSES = (
@@ -77,12 +77,12 @@ class Field:
         """Whether clients may count on that member to be reached and to reach a majority."""
         return not self.down.get(member)
 
-    def short_of_room(self) -> bool:
+    def short_of_disk_space(self) -> bool:
         """Whether disks are being filled, or have been emptied so lately that the members may not have noticed."""
         now = time.monotonic()
         return any(
             each.kind in ("disk-full", "disks-full")
-            and (not each.ended or now < each.ended + ROOM_NOTICED_SECONDS)
+            and (not each.ended or now < each.ended + DISK_SPACE_NOTICED_SECONDS)
             for each in self.struck
         )
 

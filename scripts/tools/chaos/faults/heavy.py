@@ -1,6 +1,6 @@
 """A member and an administrator whose requests are legitimate and as expensive as they can be made.
 
-They work in a space of their own. What counts is how long the storm's people wait meanwhile (`scripts.tools.chaos.judge.honest`).
+They work in a space of their own. What counts is how long the storm's people wait meanwhile (`scripts.tools.chaos.checker.honest`).
 """
 
 from __future__ import annotations

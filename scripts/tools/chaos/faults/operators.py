@@ -16,22 +16,22 @@ from deskraft.client.errors import DeskraftError, NoNodeAnswers, Refused
 from scripts.tools.chaos.faults.field import READY_SECONDS, Field, again
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess
 
-ASK_AGAIN_SECONDS = 0.2
+RETRY_SECONDS = 0.2
 TRANSIENT = ("change-pending", "not-caught-up", "no-transfer", "member-alive", "would-lose-quorum")
 T = TypeVar("T")
 
 
-async def patiently(ask: Callable[[], Awaitable[T]]) -> T:
+async def patiently(request: Callable[[], Awaitable[T]]) -> T:
     """As somebody at a shell would: again, while the cluster is busy with something else."""
     give_up_at = time.monotonic() + READY_SECONDS
     while True:
         try:
-            return await ask()
+            return await request()
         except (Refused, NoNodeAnswers) as error:
             passing = isinstance(error, NoNodeAnswers) or error.code in TRANSIENT
             if not passing or time.monotonic() > give_up_at:
                 raise
-        await asyncio.sleep(ASK_AGAIN_SECONDS)
+        await asyncio.sleep(RETRY_SECONDS)
 
 
 @contextlib.asynccontextmanager
@@ -63,7 +63,7 @@ async def fetch_anew(at: Field, node: NodeProcess, away_seconds: float = 0.0) ->
         while await _disk_of(client, node) in ("", disk):
             if time.monotonic() > give_up_at:
                 raise TimeoutError(f"{node.id} does not vote again\n{node.tail()}")
-            await asyncio.sleep(ASK_AGAIN_SECONDS)
+            await asyncio.sleep(RETRY_SECONDS)
 
 
 def _empty(folder: Path) -> None:
@@ -75,7 +75,7 @@ def _empty(folder: Path) -> None:
             path.unlink()
 
 
-async def ask_for_snapshot(at: Field, node: NodeProcess) -> None:
+async def request_snapshot(at: Field, node: NodeProcess) -> None:
     """Have that member write one now, so that its disk has something to do. It may fail: then there is none."""
     async with operator(at) as client:
         with contextlib.suppress(DeskraftError):

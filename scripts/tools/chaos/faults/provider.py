@@ -34,9 +34,9 @@ async def misbehave(at: Field, seconds: float) -> None:
         claims, sign = idp.claims, idp.sign
         idp.claims = claims | FALSE_CLAIMS.get(misdeed, {})
         if misdeed == "unsigned":
-            idp.sign = lambda said: jwt.encode(said, "", "none")
+            idp.sign = lambda expected: jwt.encode(expected, "", "none")
         elif misdeed == "foreign key":
-            idp.sign = lambda said: jwt.encode(said, ec.generate_private_key(ec.SECP256R1()), "ES256")
+            idp.sign = lambda expected: jwt.encode(expected, ec.generate_private_key(ec.SECP256R1()), "ES256")
 
         def fail() -> None:
             idp.trouble = misdeed if misdeed in TROUBLES else ""

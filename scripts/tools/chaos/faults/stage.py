@@ -139,8 +139,8 @@ def missing_disks() -> str:
             with _small_disk(Path(folder), "try"):
                 return ""
         except (subprocess.SubprocessError, OSError) as error:
-            said = getattr(error, "stderr", None) or str(error).encode()
-            return f"no file system can be mounted here ({said.decode(errors='replace').strip()})"
+            output = getattr(error, "stderr", None) or str(error).encode()
+            return f"no file system can be mounted here ({output.decode(errors='replace').strip()})"
 
 
 @functools.cache

@@ -83,13 +83,21 @@ def _module_name(path: Path) -> str:
 
 
 def _events(program: Program) -> dict[str, list[Any]]:
-    story_of, cloud_event = (
-        program.find(name, f"def {name}(", "node") for name in ("story_of", "cloud_event")
+    to_public_event, cloud_event = (
+        program.find(name, f"def {name}(", "node") for name in ("to_public_event", "cloud_event")
     )
-    stories = [story_of(event) for event in program.find("EVERY_EVENT", "EVERY_EVENT", "scripts", "tests")]
+    public_events = [
+        to_public_event(event) for event in program.find("EVERY_EVENT", "EVERY_EVENT", "scripts", "tests")
+    ]
     return {
-        "in full": [cloud_event("demo", (7, 2), story, story) for story in stories],
-        "public": [cloud_event("demo", (7, 2), story, story.public) for story in stories if story.public],
+        "in full": [
+            cloud_event("demo", (7, 2), public_event, public_event) for public_event in public_events
+        ],
+        "public": [
+            cloud_event("demo", (7, 2), public_event, public_event.public)
+            for public_event in public_events
+            if public_event.public
+        ],
     }
 
 

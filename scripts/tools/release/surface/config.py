@@ -51,8 +51,8 @@ def describe(parser: Parser) -> tuple[Node, list[str]]:
     """
     document, variants = yaml.safe_load_all(SAMPLE.read_text(encoding="utf-8"))
     while objection := parser.objection(document):
-        name, _, mistake = objection.partition(": ")
-        if not mistake.startswith("unknown key"):
+        name, _, error = objection.partition(": ")
+        if not error.startswith("unknown key"):
             raise ValueError(f"{SAMPLE.name} is refused: {objection}")
         key = tuple(int(part) if part.isdigit() else part for part in re.findall(r"\w+", name))
         document = _with(document, key, _ABSENT)

@@ -1,7 +1,7 @@
 """The Python client's importable names, signatures and types.
 
 Objects are inspected at run time, because the blocking methods, the lazy exports and the deprecated names exist only then. griffe
-lists what a module defines and judges changes of parameters. Classes are compared by their members, so one may move or be renamed
+lists what a module defines and checks changes of parameters. Classes are compared by their members, so one may move or be renamed
 behind its public name. A record's constructor counts if the record can be imported and some method takes it.
 """
 
@@ -264,15 +264,17 @@ class Comparison:
             elif after.kind != before.kind:
                 yield Break(place, f"was a {before.kind}, is a {after.kind}")
             else:
-                for kind in self._misfits(after.type, before.type, is_input=False):
+                for kind in self._incompatibilities(after.type, before.type, is_input=False):
                     yield Break(place, f"may be {kind}")
                 yield from _signature_breaks(before, after, place)
                 types_now = {each.name: each.type for each in after.parameters}
                 for each in before.parameters:
-                    for kind in self._misfits(each.type, types_now.get(each.name, []), is_input=True):
+                    for kind in self._incompatibilities(
+                        each.type, types_now.get(each.name, []), is_input=True
+                    ):
                         yield Break(f"{place}({each.name})", f"no longer accepts {kind}")
 
-    def _misfits(self, given: list[Type], expected: list[Type], *, is_input: bool) -> list[str]:
+    def _incompatibilities(self, given: list[Type], expected: list[Type], *, is_input: bool) -> list[str]:
         """The members of `given` that cannot stand for `expected`. An input is given by the old side, an output by the new."""
         if not given or not expected:
             return []
@@ -298,7 +300,7 @@ class Comparison:
         if given.name != expected.name and not _is_subclass(given.name, expected.name):
             return False
         pairs = zip(given.arguments, expected.arguments, strict=False)
-        return not any(self._misfits(one, other, is_input=is_input) for one, other in pairs)
+        return not any(self._incompatibilities(one, other, is_input=is_input) for one, other in pairs)
 
 
 def _likeliest(kind: Type, options: list[Type]) -> list[Type]:

@@ -101,9 +101,9 @@ def _initial_values(nodes: Nodes) -> dict[str, str]:
 
 def _documents(text: str) -> list[Any]:
     """One JSON document, or one on each line; none if the text is neither."""
-    for pieces in ([text], text.splitlines()):
+    for chunks in ([text], text.splitlines()):
         try:
-            return [json.loads(piece) for piece in pieces]
+            return [json.loads(chunk) for chunk in chunks]
         except ValueError:
             continue
     return []

@@ -35,7 +35,7 @@ from scripts.tools.simulator.nemesis.failpoints import points
 from scripts.tools.simulator.nemesis.faults_disk import DISK_FAULTS
 from scripts.tools.simulator.nemesis.faults_network import NETWORK_FAULTS
 from scripts.tools.simulator.nemesis.life import LIFE_KINDS
-from scripts.tools.simulator.nemesis.plan import BIRTH_SITES, LEADER, Fault
+from scripts.tools.simulator.nemesis.plan import BOOTSTRAP_SITES, LEADER, Fault
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.member import SimNode
@@ -48,7 +48,7 @@ CLOCK_SETTLES_SECONDS = (
 )
 MAX_SKEW_MS = 3_600_000
 CALLS_AHEAD = 12  # `crash_in_call` strikes within so many system calls
-BIRTH_SHARE = 0.2
+BOOTSTRAP_SHARE = 0.2
 LONG_TURN_SECONDS = (0.05, 3.0)  # a collector, a machine that swaps
 PASSES_AHEAD = 3  # `crash_at` strikes within so many passes of its place
 
@@ -61,19 +61,19 @@ class Injector:
         self.kinds: Counter[str] = Counter()
         self.stay_down: set[str] = set()  # joined members that lost their configuration: see `loss`
 
-    def before_birth(self) -> None:
+    def before_bootstrap(self) -> None:
         """In some worlds a member dies while it writes down who it is: that place is passed once in a life, before anything of the plan."""
         world, only = self._world, self._world.settings.only
-        dice = stream(world.seed, "birth")
+        rng = stream(world.seed, "birth")
         planned = [fault for fault in world.plan if only is None or fault.number in only]
-        own = [fault.point for fault in planned if fault.point.startswith(BIRTH_SITES)]
+        own = [fault.point for fault in planned if fault.point.startswith(BOOTSTRAP_SITES)]
         for point in own:
-            world.failpoints.arm(point, 1 + dice.randrange(len(world.ids)))
-        if not own and "crash_at" in world.settings.faults and dice.random() < BIRTH_SHARE:
+            world.failpoints.arm(point, 1 + rng.randrange(len(world.ids)))
+        if not own and "crash_at" in world.settings.faults and rng.random() < BOOTSTRAP_SHARE:
             passed = [
                 point for point in points() if point.startswith("data_directory.") and "identity" in point
             ]
-            world.failpoints.arm(dice.choice(passed), 1 + dice.randrange(len(world.ids)))
+            world.failpoints.arm(rng.choice(passed), 1 + rng.randrange(len(world.ids)))
 
     def start(self, plan: list[Fault]) -> None:
         """Schedule the whole plan, or the part of it that the settings name."""
@@ -90,7 +90,7 @@ class Injector:
         self._world.note(f"fault {fault}" + (f" = {victim.node_id}" if fault.victim == LEADER else ""))
         if self._world.recorder is not None:
             self._world.recorder.fault(fault, victim.node_id)
-        _STRIKES[fault.kind](self._world, fault, victim, random.Random(fault.dice))
+        _STRIKES[fault.kind](self._world, fault, victim, random.Random(fault.seed))
 
     def _victim(self, fault: Fault) -> SimNode:
         nodes = self._world.nodes
@@ -103,7 +103,7 @@ class Injector:
         ]
         if leaders:
             return max(leaders, key=lambda pair: pair[0])[1]
-        return nodes[self._world.ids[fault.dice % len(self._world.ids)]]
+        return nodes[self._world.ids[fault.seed % len(self._world.ids)]]
 
     def all_of(self, fault: Fault, victim: SimNode) -> list[SimNode]:
         """The victim and as many others as the plan names; the leader, as a victim, may be among those: then somebody else steps in."""
@@ -134,66 +134,66 @@ class Injector:
         self._world.at(duration, restart)
 
 
-def _crash(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _crash(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     world.faults.crash(victim, fault.duration)
 
 
-def _crash_majority(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _crash_majority(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     for node in world.faults.all_of(fault, victim):
-        world.faults.crash(node, dice.uniform(0.1, 0.1 + fault.duration))
+        world.faults.crash(node, rng.uniform(0.1, 0.1 + fault.duration))
 
 
-def _crash_all(world: World, _fault: Fault, _victim: SimNode, dice: random.Random) -> None:
+def _crash_all(world: World, _fault: Fault, _victim: SimNode, rng: random.Random) -> None:
     for node in list(world.nodes.values()):
-        world.faults.crash(node, dice.uniform(0.1, 2.0))
+        world.faults.crash(node, rng.uniform(0.1, 2.0))
 
 
-def _crash_in_call(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _crash_in_call(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     if victim.alive:
-        victim.disk.crash_in = dice.randrange(CALLS_AHEAD)
+        victim.disk.crash_in = rng.randrange(CALLS_AHEAD)
         world.faults.crash(victim, 0.2, after=fault.duration)
 
 
-def _crash_at(world: World, fault: Fault, _victim: SimNode, dice: random.Random) -> None:
+def _crash_at(world: World, fault: Fault, _victim: SimNode, rng: random.Random) -> None:
     """Whoever comes to a named place of the code next, or next but one; it may be long until somebody does."""
     if not fault.point:
-        point = world.failpoints.choose(dice)
+        point = world.failpoints.choose(rng)
         world.note(f"armed: {point}")
-        world.failpoints.arm(point, 1 + dice.randrange(PASSES_AHEAD))
-    elif not world.failpoints.waits_at(fault.point) and not fault.point.startswith(BIRTH_SITES):
+        world.failpoints.arm(point, 1 + rng.randrange(PASSES_AHEAD))
+    elif not world.failpoints.waits_at(fault.point) and not fault.point.startswith(BOOTSTRAP_SITES):
         world.failpoints.arm(fault.point)
 
 
-def _pause(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _pause(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     for node in world.faults.all_of(fault, victim):
         node.paused_until = max(node.paused_until, world.now + fault.duration)
 
 
-def _power_loss(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _power_loss(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """The machine stops at once, and says nothing: the others go on to believe in their connections."""
     victim.crash(silent=True)
     world.faults.restart_later(victim, fault.duration)
 
 
-def _held_up(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _held_up(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """A few times something holds the event loop up in the middle of a turn, while the threads go on."""
 
     def hold() -> None:
         if not world.calm:
             shortest, longest = LONG_TURN_SECONDS
-            victim.next_turn_takes = shortest * (longest / shortest) ** dice.random()  # evenly by factors
+            victim.next_turn_takes = shortest * (longest / shortest) ** rng.random()  # evenly by factors
 
     for _ in range(1 + int(fault.amount * 6)):
-        world.at(dice.uniform(0.0, fault.duration), hold)
+        world.at(rng.uniform(0.0, fault.duration), hold)
 
 
-def _transfer(_world: World, _fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _transfer(_world: World, _fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     if victim.core is not None:
         victim.core.transfer_leadership()
 
 
-def _stuck_bit(world: World, _fault: Fault, victim: SimNode, dice: random.Random) -> None:
-    world.life.spoil_memory(victim, dice)
+def _stuck_bit(world: World, _fault: Fault, victim: SimNode, rng: random.Random) -> None:
+    world.life.spoil_memory(victim, rng)
 
 
 def _when_clocks_agree(world: World, action: Callable[[], None]) -> None:
@@ -203,7 +203,7 @@ def _when_clocks_agree(world: World, action: Callable[[], None]) -> None:
     """
     nodes = world.nodes
     if world.settings.few_voters:
-        world.judge.log_time_promised = False
+        world.checker.log_time_promised = False
     began = world.now
     for node in nodes.values():
         if node.skew_ms:
@@ -218,8 +218,8 @@ def _when_clocks_agree(world: World, action: Callable[[], None]) -> None:
     world.at(CLOCK_SETTLES_SECONDS, go)
 
 
-def _skew(world: World, _fault: Fault, victim: SimNode, dice: random.Random) -> None:
-    skew_ms = dice.randrange(-MAX_SKEW_MS, MAX_SKEW_MS)
+def _skew(world: World, _fault: Fault, victim: SimNode, rng: random.Random) -> None:
+    skew_ms = rng.randrange(-MAX_SKEW_MS, MAX_SKEW_MS)
 
     def set_wrong() -> None:
         victim.skew_ms = skew_ms
@@ -227,11 +227,11 @@ def _skew(world: World, _fault: Fault, victim: SimNode, dice: random.Random) -> 
     _when_clocks_agree(world, set_wrong)
 
 
-def _clock_jumps(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _clock_jumps(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The clock of one member jumps to and fro, by milliseconds and by an hour, and then keeps some wrong time."""
     count = 2 + int(fault.amount * 8)
-    jumps = [int(dice.choice((-1, 1)) * MAX_SKEW_MS ** dice.random()) for _ in range(count)]
-    delays = [dice.uniform(0, fault.duration) for _ in jumps]
+    jumps = [int(rng.choice((-1, 1)) * MAX_SKEW_MS ** rng.random()) for _ in range(count)]
+    delays = [rng.uniform(0, fault.duration) for _ in jumps]
 
     def jump(skew_ms: int) -> None:
         if not world.calm and victim.skew_ms != 0:
@@ -246,8 +246,8 @@ def _clock_jumps(world: World, fault: Fault, victim: SimNode, dice: random.Rando
     _when_clocks_agree(world, begin)
 
 
-def _change_members(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
-    world.life.strike(fault, victim, dice)
+def _change_members(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
+    world.life.strike(fault, victim, rng)
 
 
 _STRIKES: dict[str, Strike] = {

@@ -36,11 +36,11 @@ POLL_SECONDS = 0.001
 AHEAD_SECONDS = 0.1  # in which the others write their snapshots
 
 
-def _slow_disk(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _slow_disk(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     victim.slow_until = max(victim.slow_until, world.now + fault.duration)
 
 
-def _hung_disk(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _hung_disk(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """No call to the disk returns any more, or none but the journal's: a thread hangs while a snapshot gets its name.
 
     The member must end by itself in time, or stay for as long as it asks nothing of the disk.
@@ -69,13 +69,13 @@ def _hung_disk(world: World, fault: Fault, victim: SimNode, _dice: random.Random
     world.at(HUNG_POLL_SECONDS, tick)
 
 
-def _full_disk(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _full_disk(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     victim.disk.full = True
     victim.disk.overwrites = fault.amount < 0.5  # as most file systems do, and not those that copy on write
     world.faults.crash(victim, 0.0, after=fault.duration)
 
 
-def _failing_sync(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _failing_sync(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The member stops and is started again, on what Linux shows of the failed write; a while later the power fails."""
     victim.disk.failing = True
     world.faults.crash(victim, 0.0, after=fault.duration)
@@ -84,7 +84,7 @@ def _failing_sync(world: World, fault: Fault, victim: SimNode, dice: random.Rand
         if not world.calm and victim.alive:
             _power_loss(world, victim)
 
-    world.at(fault.duration + dice.uniform(*RELIED_UPON_SECONDS), lose_power)
+    world.at(fault.duration + rng.uniform(*RELIED_UPON_SECONDS), lose_power)
 
 
 def _power_loss(world: World, victim: SimNode) -> None:
@@ -92,24 +92,24 @@ def _power_loss(world: World, victim: SimNode) -> None:
     world.faults.restart_later(victim, RESTART_SECONDS)
 
 
-def _wipe(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _wipe(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """The disk is lost. A member that comes back with an empty one under its old name must be refused until it is replaced."""
     victim.crash()
     victim.disk.restore({})
     world.faults.restart_later(victim, fault.duration)
 
 
-def _bit_rot(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _bit_rot(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """A bit flips on the disk of a stopped member."""
     _damage(world, fault, victim, lambda disk: disk.rot())
 
 
-def _lost_file(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _lost_file(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """A file is gone from the disk of a stopped member, as after a repair of its file system."""
     _damage(world, fault, victim, lambda disk: disk.lose_file())
 
 
-def _misread(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _misread(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """One read of a member that starts returns a flipped bit; what the medium holds is sound."""
 
     def misread(disk: SimDisk) -> str:
@@ -178,9 +178,9 @@ def _holds(opened: data_directory.Opened, clean: data_directory.Opened) -> bool:
     )
 
 
-def _fall_behind(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _fall_behind(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The victim is cut off, and when it is back the others have snapshots of what it lacks."""
-    isolate(world, fault, victim, dice)
+    isolate(world, fault, victim, rng)
 
     def move_on(node: SimNode) -> None:
         node.trim_behind = 0  # whatever the victim lacks is in the snapshot alone
@@ -210,42 +210,42 @@ def _is_fetching(node: SimNode) -> bool:
     return node.fetcher._receiver is not None or node.fetcher.ready is not None
 
 
-def _spoiled_fetch(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _spoiled_fetch(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """A bit of what is fetched flips: the whole file must be refused, and fetched again."""
-    _fall_behind(world, fault, victim, dice)
+    _fall_behind(world, fault, victim, rng)
     victim.disk.spoiling = True
 
 
-def _interrupted_fetch(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _interrupted_fetch(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The victim is cut off again when it has just begun to fetch, and then there is something newer to fetch."""
-    _fall_behind(world, fault, victim, dice)
+    _fall_behind(world, fault, victim, rng)
     again = dataclasses.replace(fault, duration=0.2 + fault.amount)
-    _when_fetching(world, fault, victim, lambda: _fall_behind(world, again, victim, dice))
+    _when_fetching(world, fault, victim, lambda: _fall_behind(world, again, victim, rng))
 
 
-def _colliding_snapshots(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _colliding_snapshots(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The victim writes a snapshot of its own when the one that it fetches arrives."""
-    _fall_behind(world, fault, victim, dice)
+    _fall_behind(world, fault, victim, rng)
     _when_fetching(world, fault, victim, victim.snapshot)
 
 
-def _install(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _install(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The victim falls behind and is sent a snapshot, while the senders make new ones, or it, or a sender, dies of it."""
-    _fall_behind(world, fault, victim, dice)
+    _fall_behind(world, fault, victim, rng)
     others = [node for node in world.nodes.values() if node is not victim]
     if fault.amount < 0.5:
         for _ in range(SNAPSHOTS_MEANWHILE):
-            delay = fault.duration + dice.uniform(0, INSTALL_SECONDS)
-            world.at(delay, dice.choice([*others, victim]).snapshot)
+            delay = fault.duration + rng.uniform(0, INSTALL_SECONDS)
+            world.at(delay, rng.choice([*others, victim]).snapshot)
         return
-    dies = victim if fault.amount < 0.75 else dice.choice(others)
-    calls = dice.randrange(20)
+    dies = victim if fault.amount < 0.75 else rng.choice(others)
+    calls = rng.randrange(20)
 
     def die_in_a_call() -> None:
         if dies.alive and not world.calm:
             dies.disk.crash_in = calls
 
-    world.at(fault.duration + dice.uniform(0, INSTALL_SECONDS), die_in_a_call)
+    world.at(fault.duration + rng.uniform(0, INSTALL_SECONDS), die_in_a_call)
     world.faults.crash(dies, 0.3, after=fault.duration + 2 * INSTALL_SECONDS)
 
 
@@ -258,7 +258,7 @@ DISK_FAULTS: dict[str, Strike] = {
     "bit_rot": _bit_rot,
     "lost_file": _lost_file,
     "misread": _misread,
-    "snapshot": lambda _world, _fault, victim, _dice: victim.snapshot(),
+    "snapshot": lambda _world, _fault, victim, _rng: victim.snapshot(),
     "install": _install,
     "spoiled_fetch": _spoiled_fetch,
     "interrupted_fetch": _interrupted_fetch,

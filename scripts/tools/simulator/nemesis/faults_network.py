@@ -20,13 +20,13 @@ SLOWEST_BYTES_PER_SECOND = 3_000  # less than heartbeats and a little load need
 FASTEST_SLOW_BYTES_PER_SECOND = 300_000
 
 
-def cut_paths(world: World, pairs: list[tuple[str, str]], duration: float, dice: random.Random) -> None:
+def cut_paths(world: World, pairs: list[tuple[str, str]], duration: float, rng: random.Random) -> None:
     """Nothing passes for a while; some of the connections break at the beginning, some at the end, some survive."""
 
     def break_some() -> None:
         for pair in pairs:
-            if dice.random() < BROKEN_SHARE:
-                world.network.break_as_chance_will(*pair)
+            if rng.random() < BROKEN_SHARE:
+                world.network.break_at_random(*pair)
 
     for pair in pairs:
         link = world.network.links[pair]
@@ -35,44 +35,42 @@ def cut_paths(world: World, pairs: list[tuple[str, str]], duration: float, dice:
     world.at(duration, break_some)
 
 
-def isolate(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def isolate(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """Nobody hears the victim, and it hears nobody."""
-    cut_paths(world, [pair for pair in world.network.links if victim.node_id in pair], fault.duration, dice)
+    cut_paths(world, [pair for pair in world.network.links if victim.node_id in pair], fault.duration, rng)
 
 
-def _cut(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _cut(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     other = next(node.node_id for node in world.faults.all_of(fault, victim) if node is not victim)
-    cut_paths(world, [(victim.node_id, other), (other, victim.node_id)], fault.duration, dice)
+    cut_paths(world, [(victim.node_id, other), (other, victim.node_id)], fault.duration, rng)
 
 
-def _halves(world: World, fault: Fault, _victim: SimNode, dice: random.Random) -> None:
+def _halves(world: World, fault: Fault, _victim: SimNode, rng: random.Random) -> None:
     half = set(fault.group)
     pairs = [(a, b) for a, b in world.network.links if (a in half) != (b in half)]
-    cut_paths(world, pairs, fault.duration, dice)
+    cut_paths(world, pairs, fault.duration, rng)
 
 
-def _bridge(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _bridge(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     half = set(fault.group)
     pairs = [
         (a, b) for a, b in world.network.links if victim.node_id not in (a, b) and (a in half) != (b in half)
     ]
-    cut_paths(world, pairs, fault.duration, dice)
+    cut_paths(world, pairs, fault.duration, rng)
 
 
-def _one_way(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
-    cut_paths(
-        world, [pair for pair in world.network.links if pair[0] == victim.node_id], fault.duration, dice
-    )
+def _one_way(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
+    cut_paths(world, [pair for pair in world.network.links if pair[0] == victim.node_id], fault.duration, rng)
 
 
-def _freeze(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _freeze(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """What the victim sends is held, and arrives late but whole."""
     for pair, link in world.network.links.items():
         if pair[0] == victim.node_id:
             link.frozen_until = max(link.frozen_until, world.now + fault.duration)
 
 
-def _slow_link(world: World, fault: Fault, victim: SimNode, _dice: random.Random) -> None:
+def _slow_link(world: World, fault: Fault, victim: SimNode, _rng: random.Random) -> None:
     """To and from the victim there is little room; a connection that holds too much is broken by its sender."""
     ratio = FASTEST_SLOW_BYTES_PER_SECOND / SLOWEST_BYTES_PER_SECOND
     for pair, link in world.network.links.items():
@@ -81,21 +79,21 @@ def _slow_link(world: World, fault: Fault, victim: SimNode, _dice: random.Random
             link.bytes_per_second = SLOWEST_BYTES_PER_SECOND * ratio**fault.amount
 
 
-def _torn_frame(world: World, _fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _torn_frame(world: World, _fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The connection ends inside the next frame that the victim sends."""
     for pair, link in world.network.links.items():
-        if pair[0] == victim.node_id and dice.random() < TORN_SHARE:
+        if pair[0] == victim.node_id and rng.random() < TORN_SHARE:
             link.tear = True
 
 
-def _garbled(world: World, _fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _garbled(world: World, _fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """The next frame that the victim sends on some connections is changed, repeated, lost or overtaken, and the connection lives on."""
     for pair, link in world.network.links.items():
-        if pair[0] == victim.node_id and dice.random() < TORN_SHARE:
-            link.garble = dice.choice(GARBLINGS)
+        if pair[0] == victim.node_id and rng.random() < TORN_SHARE:
+            link.garble = rng.choice(GARBLINGS)
 
 
-def _reconnect(world: World, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+def _reconnect(world: World, fault: Fault, victim: SimNode, rng: random.Random) -> None:
     """A few times in a row senders take connections for dead whose messages still arrive: the receiver gets them twice."""
 
     def break_one(pair: tuple[str, str]) -> None:
@@ -104,7 +102,7 @@ def _reconnect(world: World, fault: Fault, victim: SimNode, dice: random.Random)
     pairs = [pair for pair in world.network.links if victim.node_id in pair]
     for _ in range(1 + int(fault.amount * 5)):
         for pair in pairs:
-            world.at(dice.uniform(0.0, fault.duration), partial(break_one, pair))
+            world.at(rng.uniform(0.0, fault.duration), partial(break_one, pair))
 
 
 NETWORK_FAULTS: dict[str, Strike] = {

@@ -1,7 +1,7 @@
 """Runs the code of the last release as an oracle for members that are not upgraded yet.
 
 Members of the simulated world share the code of the tree, and differ in the versions that they may run. So whether a member of the last release
-would have done the same is judged here: it carries out the committed log up to the entry that it cannot follow, and has to have the members'
+would have done the same is checked here: it carries out the committed log up to the entry that it cannot follow, and has to have the members'
 digest at each index; and it opens the disk of each member that is given the old program, or that has fetched a snapshot with it.
 """
 
@@ -31,7 +31,7 @@ class LastRelease:
         self._digests: dict[int, bytes] = {1: self._state.digest}  # every log begins with an entry for nobody
         self._follows = True
 
-    def judge(self, node: SimNode) -> None:
+    def check(self, node: SimNode) -> None:
         """After each step of a member."""
         self._go_on()
         assert node.core is not None
@@ -40,7 +40,9 @@ class LastRelease:
             raise ViolationError(f"{node.node_id} has another digest at entry {index} than the last release")
 
     def _go_on(self) -> None:
-        while self._follows and (command := self._world.judge.committed(len(self._digests) + 1)) is not None:
+        while (
+            self._follows and (command := self._world.checker.committed(len(self._digests) + 1)) is not None
+        ):
             index = len(self._digests) + 1
             if command[:1] == b"\x00" and command[:2] != ENTRY_PREFIX:
                 try:

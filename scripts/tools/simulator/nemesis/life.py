@@ -4,7 +4,7 @@ An operator asks through whatever node answers, again and again, as `node.admin_
 member that is added gets a machine with an empty disk; a replaced one loses its disk first. An operator who has lost a disk never gives up
 replacing it, because two lost disks of three would be one too many (`_may_lose_a_disk`); everything else he may leave undone.
 
-What is checked is the judge's (`judge`): no member stops without a configuration that says so, and in the end every member of the
+What is checked is the checker's (`checker`): no member stops without a configuration that says so, and in the end every member of the
 last configuration is there, and nobody else.
 """
 
@@ -54,8 +54,8 @@ class Life:
 
     # Asking.
 
-    def ask(
-        self, change: Change, dice: random.Random, done: Done, patience: float = PATIENCE_SECONDS
+    def request(
+        self, change: Change, rng: random.Random, done: Done, patience: float = PATIENCE_SECONDS
     ) -> None:
         """Ask through random nodes until there is an answer that is not "ask again", or patience is over."""
         end = self._world.now + patience
@@ -72,26 +72,26 @@ class Life:
             if not living:
                 self._world.at(0.1, attempt)
                 return
-            node = dice.choice(living)
+            node = rng.choice(living)
             assert node.core is not None
             self._request += 1
             request = self._request
             answered: list[str] = []
 
-            def answer(effect: Changed | None) -> None:
+            def respond(effect: Changed | None) -> None:
                 if answered:
                     return
                 code = "silence" if effect is None else effect.code
                 answered.append(code)
                 if code in ("silence", "not-leader", "change-pending"):
-                    self._world.at(dice.uniform(0.02, 0.2), attempt)
+                    self._world.at(rng.uniform(0.02, 0.2), attempt)
                 else:
                     done(code)
 
-            node.changes[request] = answer
+            node.changes[request] = respond
             node.core.change(request, change)
             self._world.at(0.0, node.turn)
-            self._world.at(ATTEMPT_SECONDS, lambda: answer(None))
+            self._world.at(ATTEMPT_SECONDS, lambda: respond(None))
 
         attempt()
 
@@ -109,47 +109,47 @@ class Life:
 
     def configuration(self) -> Configuration | None:
         """The newest committed configuration (operators talk to each other; what one member believes may be old)."""
-        configuration = self._world.judge.configuration
-        return configuration if configuration is not None and configuration.founded else None
+        configuration = self._world.checker.configuration
+        return configuration if configuration is not None and configuration.has_cluster_id else None
 
     # The kinds of faults.
 
-    def strike(self, fault: Fault, victim: SimNode, dice: random.Random) -> None:
+    def strike(self, fault: Fault, victim: SimNode, rng: random.Random) -> None:
         """One event of a cluster's life."""
         configuration = self.configuration()
         if configuration is None:
             return
         match fault.kind:
             case "add_learner":
-                self._add(configuration, dice)
+                self._add(configuration, rng)
             case "promote":
-                self._promote(configuration, dice)
+                self._promote(configuration, rng)
             case "remove_follower":
                 followers = [id_ for id_ in configuration.by_id if not self._leads(id_)]
                 if followers:
-                    self._remove(configuration, dice.choice(followers), dice)
+                    self._remove(configuration, rng.choice(followers), rng)
             case "remove_leader":
-                self._remove(configuration, victim.node_id, dice)
+                self._remove(configuration, victim.node_id, rng)
             case "replace":
-                self._replace(configuration, victim, dice)
+                self._replace(configuration, victim, rng)
             case "two_operators":
-                self._add(configuration, dice)
-                self._remove(configuration, dice.choice(sorted(configuration.by_id)), dice)
+                self._add(configuration, rng)
+                self._remove(configuration, rng.choice(sorted(configuration.by_id)), rng)
 
     def _leads(self, node_id: str) -> bool:
         # none yet: it was added this moment, and its machine is still to come
         node = self._world.nodes.get(node_id)
         return node is not None and node.core is not None and node.core.guard.leading
 
-    def _add(self, configuration: Configuration, dice: random.Random) -> None:
+    def _add(self, configuration: Configuration, rng: random.Random) -> None:
         world = self._world
         if len(world.nodes) >= MAX_MACHINES:
             return
         node_id = f"n{len(world.nodes) + 1}"  # a new name each time: an old machine may still hold a disk of the old one
-        wants_vote = dice.random() >= STAYS_LEARNER_SHARE
+        wants_vote = rng.random() >= STAYS_LEARNER_SHARE
         change = Change("add", node_id, f"{node_id}:7000", f"{node_id}:8000")
-        delay = dice.uniform(0.0, 1.0)
-        self.ask(change, dice, self._asked("add", lambda: self._start_new(node_id, wants_vote, delay)))
+        delay = rng.uniform(0.0, 1.0)
+        self.request(change, rng, self._asked("add", lambda: self._start_new(node_id, wants_vote, delay)))
 
     def _start_new(self, node_id: str, wants_vote: bool, delay: float) -> None:
         world = self._world
@@ -175,7 +175,7 @@ class Life:
             if self.belongs(node.node_id):
                 world.at(0.2, lambda: self._join(node))
             return
-        if node.node_id not in world.born_ids:  # those have cluster.yml
+        if node.node_id not in world.initial_ids:  # those have cluster.yml
             node.joined_by = max(tellers, key=lambda placed: placed.index)
         node.stopped_because = None
         node.boot()
@@ -185,18 +185,18 @@ class Life:
         configuration = self.configuration()
         return configuration is None or node_id in configuration.by_id
 
-    def _promote(self, configuration: Configuration, dice: random.Random) -> None:
+    def _promote(self, configuration: Configuration, rng: random.Random) -> None:
         learners = [member.id for member in configuration.members if not member.voter]
         if learners:
-            self.ask(Change("promote", dice.choice(learners)), dice, self._asked("promote"))
+            self.request(Change("promote", rng.choice(learners)), rng, self._asked("promote"))
 
-    def _remove(self, configuration: Configuration, node_id: str, dice: random.Random) -> None:
+    def _remove(self, configuration: Configuration, node_id: str, rng: random.Random) -> None:
         member = configuration.by_id.get(node_id)
         if member is None or self._lost:
             return
         leaving = self._leaving if member.voter else 0
         few = member.voter and len(configuration.voters) - leaving <= MIN_VOTERS
-        if few and not (self._world.settings.few_voters and dice.random() < BOLD_SHARE):
+        if few and not (self._world.settings.few_voters and rng.random() < BOLD_SHARE):
             return
         self._leaving += member.voter
         on_answer = self._asked("remove")
@@ -205,17 +205,17 @@ class Life:
             self._leaving -= member.voter
             if code == "gave-up" and member.voter:
                 # it may stand in somebody's log, and count there already
-                self._maybe_left = self._world.judge.membership_at
+                self._maybe_left = self._world.checker.membership_at
             on_answer(code)
 
-        self.ask(Change("remove", node_id), dice, done)
+        self.request(Change("remove", node_id), rng, done)
 
     def _may_lose_a_disk(self, configuration: Configuration) -> bool:
         """Only with one voter to spare: whose removal is under way, or may be, is none (Ongaro's thesis, 4.1: the newest entry of a log counts)."""
-        certain = not self._leaving and self._maybe_left < self._world.judge.membership_at
+        certain = not self._leaving and self._maybe_left < self._world.checker.membership_at
         return certain and not self._lost and len(configuration.voters) >= MIN_VOTERS
 
-    def _replace(self, configuration: Configuration, victim: SimNode, dice: random.Random) -> None:
+    def _replace(self, configuration: Configuration, victim: SimNode, rng: random.Random) -> None:
         """The disk is lost; the machine may be started with an empty one before the operator has said so."""
         node_id = victim.node_id
         if node_id not in configuration.by_id or not self._may_lose_a_disk(configuration):
@@ -223,17 +223,17 @@ class Life:
         if not victim.had_identity:
             return  # it was added and died before it was anybody: there is no disk to name
         self._lost.add(node_id)
-        self._lose_disk(victim, dice)
+        self._lose_disk(victim, rng)
 
-    def _lose_disk(self, victim: SimNode, dice: random.Random) -> None:
+    def _lose_disk(self, victim: SimNode, rng: random.Random) -> None:
         disk = victim.identity.incarnation
         victim.crash()
         victim.lose_disk()
-        if dice.random() < STARTED_TOO_EARLY_SHARE:
-            self._world.faults.restart_later(victim, dice.uniform(0.0, 0.5))
-        self._world.at(dice.uniform(0.1, 3.0), lambda: self._ask_to_replace(victim, disk, dice))
+        if rng.random() < STARTED_TOO_EARLY_SHARE:
+            self._world.faults.restart_later(victim, rng.uniform(0.0, 0.5))
+        self._world.at(rng.uniform(0.1, 3.0), lambda: self._request_replacement(victim, disk, rng))
 
-    def spoil_memory(self, victim: SimNode, dice: random.Random) -> None:
+    def spoil_memory(self, victim: SimNode, rng: random.Random) -> None:
         """A bit of a member's memory is stuck from now on, so that one row of its state is wrong whenever it runs: it has to be found out, and
         costs its disk then.
         """
@@ -245,7 +245,7 @@ class Life:
             and self._may_lose_a_disk(configuration)
         ):
             self._lost.add(victim.node_id)
-            self._spoiled[victim.node_id] = dice
+            self._spoiled[victim.node_id] = rng
             self.may_disagree = True
 
     def is_spoiled(self, node_id: str) -> bool:
@@ -261,16 +261,16 @@ class Life:
         """Whether a member with a wrong state is still to be found, or was found too recently to have been replaced."""
         return bool(self._spoiled) or self._world.now < self._found_at + REPLACED_SECONDS
 
-    def _ask_to_replace(self, node: SimNode, disk: str, dice: random.Random) -> None:
+    def _request_replacement(self, node: SimNode, disk: str, rng: random.Random) -> None:
         def done(code: str) -> None:
             self._asked("replace")(code)
             if code in ("", "unknown-member"):
                 self._lost.discard(node.node_id)
-                self._world.at(dice.uniform(0.0, 0.5), lambda: self._join(node))
+                self._world.at(rng.uniform(0.0, 0.5), lambda: self._join(node))
             else:
-                self._world.at(0.3, lambda: self._ask_to_replace(node, disk, dice))
+                self._world.at(0.3, lambda: self._request_replacement(node, disk, rng))
 
-        self.ask(Change("replace", node.node_id, disk=disk), dice, done)
+        self.request(Change("replace", node.node_id, disk=disk), rng, done)
 
     def finish(self) -> None:
         """The faults are over: whoever belongs to the cluster is started (lost disks are still being replaced). A machine whose disk was lost and

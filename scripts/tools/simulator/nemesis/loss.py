@@ -9,7 +9,7 @@ again at different times, die again and lose sight of each other. Nobody replace
 | a majority of the voters of every configuration that some disk knows | it serves, and has everything that was acknowledged |
 | less | members wait or stop; who leads nevertheless has everything that was acknowledged |
 
-Never does an empty cluster begin beside data (`judge`). One thing cannot be known, and is not asked for: when all machines that cluster.yml names
+Never does an empty cluster begin beside data (`checker`). One thing cannot be known, and is not asked for: when all machines that cluster.yml names
 have lost their disks, and only a member that joined later has data, nobody can inform them while that one is down. Then its disk is lost as well.
 """
 
@@ -31,8 +31,8 @@ from scripts.tools.simulator.nemesis.upgrades import NEW
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
 
-BIRTH_SHARE = 0.5
-BIRTH_SECONDS = (0.0, 3.0)
+BOOTSTRAP_SHARE = 0.5
+BOOTSTRAP_SECONDS = (0.0, 3.0)
 STARTED_WITHIN_SECONDS = 2.0
 HOSTILE_SECONDS = 6.0
 CALM_SECONDS = 15.0
@@ -45,9 +45,11 @@ class Loss:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._dice = dice = stream(world.seed, "loss")
-        early = dice.random() < BIRTH_SHARE
-        self.at = dice.uniform(*BIRTH_SECONDS if early else (BIRTH_SECONDS[1], world.settings.fault_seconds))
+        self._rng = rng = stream(world.seed, "loss")
+        early = rng.random() < BOOTSTRAP_SHARE
+        self.at = rng.uniform(
+            *BOOTSTRAP_SECONDS if early else (BOOTSTRAP_SECONDS[1], world.settings.fault_seconds)
+        )
 
     def strike(self) -> None:
         """Everything from the loss to the verdict. Raises ViolationError."""
@@ -58,7 +60,7 @@ class Loss:
         left = self._lose_disks()
         everything = not left
         if everything:
-            world.judge.begin_anew()
+            world.checker.begin_anew()
             for node in world.nodes.values():
                 node.stopped_because = None  # who was refused by a cluster that is gone is started again
         serves = everything or self._has_majority(left)
@@ -69,18 +71,18 @@ class Loss:
         world.network.heal()
         self._start_all()
         world.timeline.run_until(world.now + CALM_SECONDS)
-        self._judge(serves=serves)
+        self._check(serves=serves)
 
     def _lose_disks(self) -> dict[str, data_directory.Opened]:
         """Lose some; what is left on the others, but for logs that are empty."""
-        world, dice = self._world, self._dice
-        victims = dice.sample(world.ids, 1 + dice.randrange(len(world.ids)))
+        world, rng = self._world, self._rng
+        victims = rng.sample(world.ids, 1 + rng.randrange(len(world.ids)))
         left = {id_: opened for id_, opened in self._contents().items() if id_ not in victims}
-        if left and not any(id_ in world.born_ids for id_ in left):
+        if left and not any(id_ in world.initial_ids for id_ in left):
             victims, left = list(world.ids), {}
         for node_id in sorted(victims):
             world.nodes[node_id].lose_disk()
-        world.faults.stay_down.update(set(victims) - set(world.born_ids))
+        world.faults.stay_down.update(set(victims) - set(world.initial_ids))
         world.faults.kinds["lost_disks"] += len(victims)
         world.note(f"the disks of {sorted(victims)} are lost")
         return left
@@ -100,8 +102,8 @@ class Loss:
 
     def _has_majority(self, left: dict[str, data_directory.Opened]) -> bool:
         """Whether the cluster was founded, and has a majority left by whatever configuration may count."""
-        committed = self._world.judge.configuration
-        if committed is None or not committed.founded:
+        committed = self._world.checker.configuration
+        if committed is None or not committed.has_cluster_id:
             return False
         configurations = [committed, *(opened.journal.membership.configuration for opened in left.values())]
         return all(self._counted(each, left) >= each.majority for each in configurations)
@@ -109,32 +111,32 @@ class Loss:
     def _counted(self, configuration: Configuration, left: dict[str, data_directory.Opened]) -> int:
         """A member with bad memory is one more that has failed."""
         nodes = self._world.nodes
-        sound = [id_ for id_ in left if not self._world.life.is_spoiled(id_)]
-        return sum(configuration.counts(id_, nodes[id_].identity.incarnation) for id_ in sound)
+        intact = [id_ for id_ in left if not self._world.life.is_spoiled(id_)]
+        return sum(configuration.counts(id_, nodes[id_].identity.incarnation) for id_ in intact)
 
     # Afterwards.
 
     def _trouble(self) -> None:
         """Starts at different times, and for a while more crashes and cuts."""
-        world, dice = self._world, self._dice
+        world, rng = self._world, self._rng
         for node_id in world.ids:
-            world.at(dice.uniform(0.0, STARTED_WITHIN_SECONDS), partial(self._start, node_id))
-        for _ in range(dice.randrange(MOST_CRASHES)):
-            node = world.nodes[dice.choice(world.ids)]
-            world.faults.crash(node, dice.uniform(0.1, 1.0), after=dice.uniform(0.5, HOSTILE_SECONDS - 1.0))
-        for _ in range(dice.randrange(MOST_CUTS)):
-            one = dice.choice(world.ids)
+            world.at(rng.uniform(0.0, STARTED_WITHIN_SECONDS), partial(self._start, node_id))
+        for _ in range(rng.randrange(MOST_CRASHES)):
+            node = world.nodes[rng.choice(world.ids)]
+            world.faults.crash(node, rng.uniform(0.1, 1.0), after=rng.uniform(0.5, HOSTILE_SECONDS - 1.0))
+        for _ in range(rng.randrange(MOST_CUTS)):
+            one = rng.choice(world.ids)
             pairs = [pair for pair in world.network.links if one in pair]
-            seconds = dice.uniform(0.1, HOSTILE_SECONDS / 2)
+            seconds = rng.uniform(0.1, HOSTILE_SECONDS / 2)
             world.at(
-                dice.uniform(0.0, HOSTILE_SECONDS / 2),
-                partial(cut_paths, world, pairs, seconds, dice),
+                rng.uniform(0.0, HOSTILE_SECONDS / 2),
+                partial(cut_paths, world, pairs, seconds, rng),
             )
 
     def _start(self, node_id: str) -> None:
         """Unless it must fetch a configuration first: a machine that joined and has lost that with its disk."""
         node = self._world.nodes[node_id]
-        configured = node.node_id in self._world.born_ids or not data_directory.is_new(node.disk)
+        configured = node.node_id in self._world.initial_ids or not data_directory.is_new(node.disk)
         if not node.alive and node.stopped_because is None and configured:
             node.boot()
 
@@ -142,7 +144,7 @@ class Loss:
         for node_id in sorted(self._world.nodes):
             self._start(node_id)
 
-    def _judge(self, *, serves: bool) -> None:
+    def _check(self, *, serves: bool) -> None:
         world = self._world
         leading: list[Core] = [
             node.core
@@ -154,9 +156,9 @@ class Loss:
             raise ViolationError(
                 f"enough disks are left, and {len(leading)} members lead; stopped: {stopped}"
             )
-        if world.judge.began_anew:
+        if world.checker.began_anew:
             return
         for core in leading:
             for operation in world.operations:
                 if operation.outcome is not None and operation.outcome.ok:
-                    world.judge.must_hold(operation, core.state, f"after the loss, on {core.node_id}")
+                    world.checker.must_hold(operation, core.state, f"after the loss, on {core.node_id}")

@@ -1,7 +1,7 @@
 """The fault schedule of a run, generated before it starts.
 
-A seed generates the whole plan from a stream of its own, with everything that a fault needs (victims, durations, a seed for its own dice), and
-`faults.Injector` carries it out. So a plan can be printed, run in part (`Settings.only`, `--only 3,17`), and shrunk to the faults that matter.
+A seed generates the whole plan from a stream of its own, with everything that a fault needs (victims, durations, a seed for its own random draws),
+and `faults.Injector` carries it out. So a plan can be printed, run in part (`Settings.only`, `--only 3,17`), and shrunk to the faults that matter.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ THEME_WITHIN_SECONDS = 10.0  # the theme of a world is armed by then
 COMPANIONS = 8
 COMPANION_SECONDS = (1.5, 3.0)
 COMPANIONS_WITHIN_SECONDS = 32.0
-BIRTH_SITES = ("data_directory._write_identity:", "wal.mark_last:create")  # passed before anything else
+BOOTSTRAP_SITES = ("data_directory._write_identity:", "wal.mark_last:create")  # passed before anything else
 _UNFINISHED = "snapshot_files.SnapshotWriter.write:write/after"
 _COMPANIONS: tuple[tuple[str, tuple[str, ...]], ...] = (
     # What makes a rare place be passed, by the beginning of its name: kinds of faults, or points where somebody dies.
@@ -55,7 +55,7 @@ class Fault:
     duration: float
     group: tuple[str, ...]
     amount: float  # from 0 to 1
-    dice: int  # seeds what the fault decides by chance while it lasts
+    seed: int  # seeds what the fault decides by chance while it lasts
     point: str = ""  # of `crash_at`: where; "": somewhere, chosen when the moment comes
 
     def __str__(self) -> str:
@@ -103,7 +103,7 @@ def themes_of(seed: int, count: int) -> list[str]:
 
 def _theme(rng: random.Random, point: str, ids: list[str], first: int) -> list[Fault]:
     """A point, armed early, and what makes it be passed; the faults are numbered from `first`."""
-    at = 0.0 if point.startswith(BIRTH_SITES) else rng.uniform(0.0, THEME_WITHIN_SECONDS)
+    at = 0.0 if point.startswith(BOOTSTRAP_SITES) else rng.uniform(0.0, THEME_WITHIN_SECONDS)
     made = [Fault(first, at, "crash_at", rng.choice(ids), 0.0, (), 0.0, rng.getrandbits(32), point)]
     kinds = next((kinds for beginning, kinds in _COMPANIONS if point.startswith(beginning)), ())
     count = COMPANIONS if kinds else 0

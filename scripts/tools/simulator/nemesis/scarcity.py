@@ -1,6 +1,6 @@
 """In a part of the worlds the disks of all members fill together, and are emptied again before the faults end.
 
-What is left is less than the reserve of `node.raft.disk_space` and more than nothing: no write fails. Judged is what the product promises
+What is left is less than the reserve of `node.raft.disk_space` and more than nothing: no write fails. Checked is what the product promises
 then. What would grow is refused and not carried out, once the members have had time to measure and report it; nothing else is refused
 for want of room; and in the end everything is answered, so the cluster has come back.
 """
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from deskraft.statemachine.dispatch import grows
 from scripts.tools.members.virtual import ViolationError
-from scripts.tools.simulator.disk import ROOMY_BYTES
+from scripts.tools.simulator.disk import LARGE_DISK_BYTES
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.clients import Operation
@@ -29,7 +29,7 @@ class Scarcity:
     def __init__(self, world: World) -> None:
         self._world = world
         self._began = self._ended = float("inf")
-        self.free_bytes = ROOMY_BYTES
+        self.free_bytes = LARGE_DISK_BYTES
         self.refused = 0
 
     def start(self) -> None:
@@ -38,11 +38,11 @@ class Scarcity:
         if settings.scarce_disks:
             left = SEGMENTS_LEFT * settings.segment_bytes
             self._world.at(BEGINS * settings.fault_seconds, lambda: self._leave(left))
-            self._world.at(ENDS * settings.fault_seconds, lambda: self._leave(ROOMY_BYTES))
+            self._world.at(ENDS * settings.fault_seconds, lambda: self._leave(LARGE_DISK_BYTES))
 
     def _leave(self, free_bytes: int) -> None:
         self.free_bytes = free_bytes
-        if free_bytes < ROOMY_BYTES:
+        if free_bytes < LARGE_DISK_BYTES:
             self._began = self._world.now
         else:
             self._ended = self._world.now

@@ -1,6 +1,6 @@
 """In some worlds members are given a newer program, one after the other and among the faults; now and then one gets the older program back.
 
-The newer program can run one version more. Judged is that only the older one ever stops for that, and that in the end, when everybody has the
+The newer program can run one version more. Checked is that only the older one ever stops for that, and that in the end, when everybody has the
 newer one, the cluster works by its version; and, by the code of the last release itself (`last_release`), that it could have been the older one.
 
 So that there is always something new, a part of what both can do passes for new (`NEWS`): an administrator asks for it all the time.
@@ -25,7 +25,7 @@ from deskraft.statemachine.released import RELEASED
 from deskraft.statemachine.versions import MIN_VERSION, SINCE, VERSION, VERSIONS, since_changed
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.nemesis.last_release import LastRelease
-from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.member import SimNode
@@ -40,7 +40,7 @@ BACK_SHARE = 0.4  # of the restarts of a member that has the newer program
 ALL_BY = 0.8  # of the time with faults
 POLL_SECONDS = 0.3  # as a leader does for an upgrade that is due
 DOWN_SECONDS = (0.1, 2.0)
-ASK_SECONDS = 0.5
+REQUEST_SECONDS = 0.5
 
 
 class Upgrades:
@@ -48,7 +48,7 @@ class Upgrades:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self._dice = stream(world.seed, "upgrades")
+        self._rng = stream(world.seed, "upgrades")
         self._newer: set[str] = set()
         self._all_newer = False
         self.stopped = 0
@@ -66,7 +66,7 @@ class Upgrades:
         if settings.upgrades:
             self._world.at(self._pause(), self._install)
             self._world.at(ALL_BY * settings.fault_seconds, self._install_everywhere)
-            self._world.at(BIRTH_AT, lambda: self._ask(0))
+            self._world.at(BOOTSTRAP_AT, lambda: self._request(0))
         if settings.upgrades or VERSION > 1:
             self._tick()
 
@@ -84,7 +84,7 @@ class Upgrades:
         finally:
             since_changed()
 
-    def _ask(self, number: int) -> None:
+    def _request(self, number: int) -> None:
         """A clerk is given an account, whose row has room for what is new; then comes what is new, again and again."""
         if self._world.calm:
             return
@@ -101,19 +101,19 @@ class Upgrades:
             operation,
             scope,
             session_id,
-            lambda: self._world.at(ASK_SECONDS, lambda: self._ask(number + 1)),
+            lambda: self._world.at(REQUEST_SECONDS, lambda: self._request(number + 1)),
         )
 
     def _pause(self) -> float:
-        return self._dice.uniform(
+        return self._rng.uniform(
             0.0, 2 * ALL_BY * self._world.settings.fault_seconds / (3 * self._world.settings.members)
         )
 
     def _install(self) -> None:
         if self._all_newer:
             return
-        node_id = self._dice.choice(sorted(self._world.nodes))
-        if node_id in self._newer and self._dice.random() < BACK_SHARE:
+        node_id = self._rng.choice(sorted(self._world.nodes))
+        if node_id in self._newer and self._rng.random() < BACK_SHARE:
             self._newer.discard(node_id)
         else:
             self._newer.add(node_id)
@@ -129,7 +129,7 @@ class Upgrades:
     def _restart(self, node: SimNode) -> None:
         self._world.note(f"{node.node_id} is given the {self.program_of(node).name} program")
         if node.alive:
-            self._world.faults.crash(node, self._dice.uniform(*DOWN_SECONDS))
+            self._world.faults.crash(node, self._rng.uniform(*DOWN_SECONDS))
 
     def _tick(self) -> None:
         """What `node.member` does in a leader."""
@@ -138,7 +138,7 @@ class Upgrades:
             if core is None or node.paused or core.draining or not core.own_term_applied():
                 continue
             if (version := upgrades.due(core)) is not None:
-                request_id = self._dice.getrandbits(62)
+                request_id = self._rng.getrandbits(62)
                 terms = ("upgrade:", f"node:{request_id}", b"", KEEP_NODE_KEY_MS, core.now_ms() + 5_000, "")
                 envelope = Envelope(request_id, *terms, RaiseVersion(version))
                 core.execute(request_id, encode_envelope(envelope, core.state.version), 1.0)
@@ -151,12 +151,12 @@ class Upgrades:
         life = self._world.life
         if (configuration := life.configuration()) is not None:
             for node_id in sorted(configuration.by_id.keys() - self._world.nodes.keys()):
-                life.ask(Change("remove", node_id), self._dice, lambda _: None, POLL_SECONDS)
+                life.request(Change("remove", node_id), self._rng, lambda _: None, POLL_SECONDS)
 
-    def judge(self, node: SimNode) -> None:
+    def check(self, node: SimNode) -> None:
         """After each step of a member."""
         if self._last_release is not None:
-            self._last_release.judge(node)
+            self._last_release.check(node)
 
     def opened(self, node: SimNode) -> None:
         """A member has read its disk, or a snapshot that it has fetched."""

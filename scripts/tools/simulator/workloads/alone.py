@@ -16,7 +16,7 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.events import Timeline, stream
 from scripts.tools.simulator.settings import Settings
-from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation, preparations
+from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation, preparations
 from scripts.tools.simulator.workloads.product import Product
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ class Alone:
         self._hurry = hurry
         self._timeline = Timeline()
         self.at = self._timeline.at
-        self._dice = stream(seed, "alone")
+        self._rng = stream(seed, "alone")
         self._waiting: list[Waiting] = []
         self.clients = self  # who carries out what people ask for
         self.product = Product(
@@ -91,10 +91,10 @@ class Alone:
 
     def run(self, seconds: float) -> None:
         """The people do what they do; then time goes on until nothing is due."""
-        birth = next(preparations(Settings(), 0.0))
-        self.begin(birth, "x", "")
+        bootstrap_command = next(preparations(Settings(), 0.0))
+        self.begin(bootstrap_command, "x", "")
         self.product.start()
-        self.at(BIRTH_AT, self._apply)
+        self.at(BOOTSTRAP_AT, self._apply)
         self._timeline.run_until(seconds)
         self.calm = True
         self._timeline.run_until(seconds + 5.0)
@@ -107,7 +107,7 @@ class Alone:
             return
         asked, self._waiting = self._waiting, []
         self.entries += 1
-        if self._dice.random() < RESTORED_SHARE:
+        if self._rng.random() < RESTORED_SHARE:
             self.twin = restore(self.twin.freeze().chunks())
         payload = encode_batch(now_ms, [envelope for envelope, _, _ in asked])
         applied = self.state.apply(1 + self.entries, payload)

@@ -1,4 +1,4 @@
-"""Fixed desks in a space of their own: what people do about them, and a judge that reads the events and shares no code with the rules.
+"""Fixed desks in a space of their own: what people do about them, and a checker that reads the events and shares no code with the rules.
 
 Bookings in the way of an assignment are always cancelled here, so at the end of every entry no booking may lie on a date that is held.
 """
@@ -48,24 +48,24 @@ DATES = range(FIRST, FIRST + DAYS)
 SeatDay = tuple[str, int]
 
 
-def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
     """Administrators assign and end; regulars give days away, take them back, book, wait and cancel."""
-    space, roll = state.spaces.by_id.get(STUDIO), dice.random()
+    space, roll = state.spaces.by_id.get(STUDIO), rng.random()
     if space is None:
         seats = tuple(Seat(each, each) for each in SEATS)
         return "create", CreateSpace(NewSpace(STUDIO, STUDIO, ZONE, OPENS, CLOSES, 60, seats))
-    current, day = state.assignments.of_space(STUDIO), dice.choice(DATES)
+    current, day = state.assignments.of_space(STUDIO), rng.choice(DATES)
     if user_id not in regulars:
         if current and roll < 0.2:
-            return "unassign", EndAssignment(STUDIO, dice.choice(current).id, dice.choice((0, 0, day)))
-        dates = day, dice.choice((NO_END, day + 1)), dice.randint(1, EVERY_WEEKDAY) | 1 << (day - 1) % 7
-        new = NewAssignment(name, STUDIO, dice.choice(SEATS), dice.choice(regulars), *dates)
+            return "unassign", EndAssignment(STUDIO, rng.choice(current).id, rng.choice((0, 0, day)))
+        dates = day, rng.choice((NO_END, day + 1)), rng.randint(1, EVERY_WEEKDAY) | 1 << (day - 1) % 7
+        new = NewAssignment(name, STUDIO, rng.choice(SEATS), rng.choice(regulars), *dates)
         token = token_of(bookings_in_the_way(state, ApplyContext(0, state.now_ms), new, OFFSETS))
         return "assign", AssignSeat(new, space.revision, OFFSETS, ChangeConsent(token, "cancel", ""))
-    seat = dice.choice(SEATS)
+    seat = rng.choice(SEATS)
     given = [(each.seat_id, first) for each in current for first, _ in each.released if first in DATES]
-    if given and dice.random() < 0.7:
-        seat, day = dice.choice(given)
+    if given and rng.random() < 0.7:
+        seat, day = rng.choice(given)
     if (
         own := [
             each
@@ -73,16 +73,16 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], d
             if each.user_id == user_id and not state.assignments.is_over(each, state.now_ms)
         ]
     ) and roll < 0.5:
-        days = STUDIO, dice.choice(own).id, day, day + dice.randrange(2)
+        days = STUDIO, rng.choice(own).id, day, day + rng.randrange(2)
         return ("release", ReleaseDays(*days)) if roll < 0.25 else ("reclaim", ReclaimDays(*days))
     booked = (state.bookings.by_id[each] for each in state.user_bookings(user_id))
     if (
         live := [each.id for each in booked if each.space_id == STUDIO and each.status in LIVE]
     ) and roll > 0.9:
-        return "cancel-studio", CancelBooking(dice.choice(live))
+        return "cancel-studio", CancelBooking(rng.choice(live))
     grid = DayGrid(space.revision, 12, tuple((opening_of(each), HOURS) for each in range(DAYS)))
-    want = BookSeat(name, STUDIO, seat, opening_of(day - FIRST) + 12 * dice.randrange(HOURS), 1, grid)
-    return ("book-studio", want) if dice.random() < 0.7 else ("join-studio", JoinWaitlist(f"w-{name}", want))
+    want = BookSeat(name, STUDIO, seat, opening_of(day - FIRST) + 12 * rng.randrange(HOURS), 1, grid)
+    return ("book-studio", want) if rng.random() < 0.7 else ("join-studio", JoinWaitlist(f"w-{name}", want))
 
 
 def complaints(state: State) -> list[str]:

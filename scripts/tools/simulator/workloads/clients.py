@@ -22,7 +22,7 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import needed
-from scripts.tools.checkers.history import Ask, Book, Cancel, ReadSeat, ReadUser
+from scripts.tools.checkers.history import Book, Cancel, ReadSeat, ReadUser, Request
 from scripts.tools.members.virtual import EPOCH_MS, ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode
@@ -31,7 +31,7 @@ from scripts.tools.simulator.settings import Settings
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
 
-BIRTH_AT = 1.5
+BOOTSTRAP_AT = 1.5
 READ_SHARE = 0.25
 CANCEL_SHARE = 0.2
 FIRST_DAY = (EPOCH_MS // 300_000 // 288 + 2) * 288  # in cells of five minutes
@@ -86,7 +86,7 @@ class Clients:
         self._rng = stream(world.seed, "clients")
         self.operations: list[Operation] = []
         self._acknowledged: deque[Operation] = deque(maxlen=MUST_SEE)
-        self.reads_judged = 0
+        self.reads_checked = 0
         self._next_id = 0
         self._users = users_of(world.settings)
 
@@ -96,7 +96,9 @@ class Clients:
 
     def start(self) -> None:
         """The birth of the cluster's data, a login, and then the load."""
-        self._world.at(BIRTH_AT, lambda: self._prepare(preparations(self._world.settings, self._world.now)))
+        self._world.at(
+            BOOTSTRAP_AT, lambda: self._prepare(preparations(self._world.settings, self._world.now))
+        )
 
     def _prepare(self, left: Iterator[Operation]) -> None:
         operation = next(left, None)
@@ -113,14 +115,14 @@ class Clients:
         self._attempt(operation, scope, session_id, then)
 
     def _noted(self, operation: Operation) -> None:
-        operation.floor = self._world.judge.newest_seen
-        ask = self._ask_of(operation)
-        if ask is not None:
-            operation.number = self._world.witness.asked(operation.user, ask)
+        operation.floor = self._world.checker.newest_seen
+        request = self._request_of(operation)
+        if request is not None:
+            operation.number = self._world.witness.asked(operation.user, request)
         self.operations.append(operation)
 
     @staticmethod
-    def _ask_of(operation: Operation) -> Ask | None:
+    def _request_of(operation: Operation) -> Request | None:
         """What the client knows of it: the name of a new booking comes with the answer."""
         match operation.command:
             case BookSeat(space_id="hq", seat_id=seat, start_cell=cell, slots=slots, grid=grid):
@@ -138,7 +140,7 @@ class Clients:
     ) -> None:
         """One try through some node; unknown and unavailable are retried with the same key, as a client does."""
         world = self._world
-        if world.judge.began_anew:
+        if world.checker.began_anew:
             return  # it asked another cluster
         operation.attempts += 1
         again = self._rng.uniform(0.05, 0.5)
@@ -202,7 +204,7 @@ class Clients:
         self._world.note(f"{operation.key} {outcome.code} at {outcome.index}.{outcome.position}")
         if operation.number >= 0:
             self._world.witness.answered(operation.number, outcome)
-        self._world.judge.answered(operation, outcome.index)
+        self._world.checker.answered(operation, outcome.index)
         self._world.scarcity.answers(operation)
         if outcome.ok:
             self._acknowledged.append(operation)
@@ -258,12 +260,14 @@ class Clients:
         rng = self._rng
         node = self._some_node()
         user = rng.choice(self._users)
-        ask = ReadUser(user) if rng.random() < 0.3 else self._page(rng.randrange(self._world.settings.seats))
+        request = (
+            ReadUser(user) if rng.random() < 0.3 else self._page(rng.randrange(self._world.settings.seats))
+        )
         if rng.random() < STALE_SHARE:
             floor = self._world.witness.floors[user] if rng.random() < FLOOR_SHARE else 0
-            self._stale(node, self._world.witness.asked(user, ask, "stale", floor), floor, FLOOR_WAITS)
+            self._stale(node, self._world.witness.asked(user, request, "stale", floor), floor, FLOOR_WAITS)
         elif node.core is not None and self._world.now >= node.paused_until:
-            self._linearizable(node, self._world.witness.asked(user, ask))
+            self._linearizable(node, self._world.witness.asked(user, request))
 
     @staticmethod
     def _page(seat: int) -> ReadSeat:
@@ -285,17 +289,17 @@ class Clients:
         assert node.core is not None
         token = self._new_id()
         must_see = tuple(self._acknowledged)
-        floor = world.judge.newest_seen
+        floor = world.checker.newest_seen
 
-        def judge(state: State, _index: int) -> None:
-            self.reads_judged += 1
+        def check(state: State, _index: int) -> None:
+            self.reads_checked += 1
             assert node.core is not None
             if number >= 0:
                 world.witness.read(number, state, node.core.applied_index, "hq")
-            world.judge.read(node, node.core.applied_index, floor)
+            world.checker.read(node, node.core.applied_index, floor)
             for operation in must_see:
-                world.judge.must_hold(operation, state, f"linearizable read on {node.node_id}")
+                world.checker.must_hold(operation, state, f"linearizable read on {node.node_id}")
 
-        node.reads[token] = judge
+        node.reads[token] = check
         node.core.read(token)
         world.at(0.0, node.turn)

@@ -40,46 +40,46 @@ WITHOUT_FACTOR = ("log-in", "add-factor", "change-password", "log-out-everywhere
 WITHOUT_SESSION = ("add-data-key", "rewrap", "renew-key")  # what nodes do by themselves
 
 
-def with_proof(chosen: Chosen, state: State, dice: random.Random) -> Chosen:
+def with_proof(chosen: Chosen, state: State, rng: random.Random) -> Chosen:
     """The log-in of somebody who has a factor; anything else as it is."""
     kind, command = chosen
     if (
         not isinstance(command, OpenSession)
         or command.user_id not in state.accounts.factors
-        or dice.random() < 0.3
+        or rng.random() < 0.3
     ):
         return chosen
-    proof = _proof(state.accounts.factors[command.user_id], dice)
-    if proof.method == "passkey" and dice.random() < 0.5:
+    proof = _proof(state.accounts.factors[command.user_id], rng)
+    if proof.method == "passkey" and rng.random() < 0.5:
         return kind, PasskeyLogIn(command.session_id, command.user_id, command.lifetime_ms, proof)
     return kind, replace(command, proof=proof)
 
 
-def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
     """What somebody does about factors. The head adds none: that would end the sessions of other workloads."""
     if user_id == HEAD:
         return "reset-factors", ResetFactors(regulars[0])
-    own, roll = state.accounts.factors.get(user_id), dice.random()
+    own, roll = state.accounts.factors.get(user_id), rng.random()
     hashes = tuple(f"{name}.{number}".encode() for number in range(RECOVERY_CODES))
     if own is None or roll < 0.1:
         kinds = Factor(name, name, b"seed", None), Factor(name, name, b"", Passkey(b"id", b"key", 0))
-        return "add-factor", AddFactor(dice.choice(kinds), hashes)
+        return "add-factor", AddFactor(rng.choice(kinds), hashes)
     if user_id == DEPUTY and roll > 0.5:
-        return "factor-policy", RequireFactors(dice.choice(POLICIES))
+        return "factor-policy", RequireFactors(rng.choice(POLICIES))
     if roll < 0.25:
-        return "remove-factor", RemoveFactor(dice.choice(own.factors).id)
+        return "remove-factor", RemoveFactor(rng.choice(own.factors).id)
     if roll < 0.35:
         return "recovery-codes", RenewRecoveryCodes(hashes)
     if roll < 0.4:
-        return "keep-factor", KeepFactor(dice.choice(own.factors).id)
-    return "step-up", StepUp(_proof(own, dice))
+        return "keep-factor", KeepFactor(rng.choice(own.factors).id)
+    return "step-up", StepUp(_proof(own, rng))
 
 
-def _proof(own: UserFactors, dice: random.Random) -> FactorProof:
-    if own.recovery_hashes and dice.random() < 0.2:
+def _proof(own: UserFactors, rng: random.Random) -> FactorProof:
+    if own.recovery_hashes and rng.random() < 0.2:
         return FactorProof("recovery-code", code_hash=own.recovery_hashes[0])
-    factor = dice.choice(own.factors)
-    return FactorProof(factor.kind, factor.id, 0 if dice.random() < 0.3 else factor.next_counter)
+    factor = rng.choice(own.factors)
+    return FactorProof(factor.kind, factor.id, 0 if rng.random() < 0.3 else factor.next_counter)
 
 
 def complaints(operations: list[Operation]) -> list[str]:

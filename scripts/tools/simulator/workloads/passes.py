@@ -28,12 +28,12 @@ TEAM = "team"
 ROOM_MINUTES = 90  # of a grant, so that a booking is paid from several
 
 
-def pass_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+def pass_keeper(name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
     """Some passes expire within seconds. Where there are rooms, half of them are room hours."""
-    for_rooms = rooms.is_ready(state) and dice.random() < 0.5
+    for_rooms = rooms.is_ready(state) and rng.random() < 0.5
     space_id, size = (rooms.ROOMS, ROOM_MINUTES) if for_rooms else (ANNEX, 1)
     unit: Unit = "room_hour" if for_rooms else "day"
-    rules, user_id, roll = rules_of(state, space_id), dice.choice(regulars), dice.random()
+    rules, user_id, roll = rules_of(state, space_id), rng.choice(regulars), rng.random()
     if TEAM not in state.accounts.groups:
         return "group", PutGroup(TEAM, TEAM, new=True)
     if not rules.policy.passes_required:
@@ -48,14 +48,12 @@ def pass_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random
     if roll < 0.15:
         change = ((), (user_id,)) if TEAM in state.accounts.groups_of(user_id) else ((user_id,), ())
         return "members", ChangeGroup(TEAM, *change)
-    key = dice.choice((AccountKey(user_id, "", unit), AccountKey("", TEAM, unit)))
+    key = rng.choice((AccountKey(user_id, "", unit), AccountKey("", TEAM, unit)))
     if roll < 0.35:
         return "correct-passes", AdjustPasses(
-            (Adjustment("correct", key, Lot(size * dice.choice((-2, -1, 1))), name),)
+            (Adjustment("correct", key, Lot(size * rng.choice((-2, -1, 1))), name),)
         )
-    lot = (
-        Lot(size, dice.randint(1, 10**6), state.now_ms + dice.randint(1, 5_000)) if roll < 0.8 else Lot(size)
-    )
+    lot = Lot(size, rng.randint(1, 10**6), state.now_ms + rng.randint(1, 5_000)) if roll < 0.8 else Lot(size)
     return "grant-passes", AdjustPasses((Adjustment("grant", key, lot),))
 
 

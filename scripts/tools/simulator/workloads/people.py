@@ -121,18 +121,18 @@ def windows_under(rules: SpaceRules) -> tuple[tuple[int, int], ...]:
     return tuple((opening_of(day), HOURS) for day in range(DAYS) if day not in closed_days(rules))
 
 
-def account(person: Person, name: str, state: State, dice: random.Random) -> Chosen:
+def account(person: Person, name: str, state: State, rng: random.Random) -> Chosen:
     """Log in, or do what a one-time password asks for."""
     if person.session:
         return "change-password", ChangePassword(person.password, f"own-{name}")
     user = state.accounts.users.get(person.id)
-    if dice.random() < 0.5 and user is not None:
+    if rng.random() < 0.5 and user is not None:
         # Notified of a reset, or remembers a change that was never answered.
         person.password = user.password_hash
     return "log-in", OpenSession(f"s-{name}", person.id, person.password, "", FOR_EVER_MS)
 
 
-def regular(person: Person, name: str, state: State, dice: random.Random) -> Chosen | None:
+def regular(person: Person, name: str, state: State, rng: random.Random) -> Chosen | None:
     """What one of the regulars does next."""
     grid = DayGrid(state.spaces.by_id[ANNEX].revision, 12, windows_under(rules_of(state, ANNEX)))
     mine = [
@@ -140,68 +140,68 @@ def regular(person: Person, name: str, state: State, dice: random.Random) -> Cho
         for booking_id in state.user_bookings(person.id)
         if (booking := state.bookings.by_id[booking_id]).status in LIVE and booking.space_id == ANNEX
     ]
-    roll = dice.random()
+    roll = rng.random()
     if roll < 0.2:
-        return "book-annex", some_place(name, grid, dice)
+        return "book-annex", some_place(name, grid, rng)
     if roll < 0.32:
         return "basket", BookTogether(
-            tuple(some_place(f"{name}.{i}", grid, dice) for i in range(dice.randint(1, 3)))
+            tuple(some_place(f"{name}.{i}", grid, rng) for i in range(rng.randint(1, 3)))
         )
     if roll < 0.4:
-        first = some_place(f"{name}.0", grid, dice)
+        first = some_place(f"{name}.0", grid, rng)
         items = tuple(
             replace(first, booking_id=f"{name}.{i}", start_cell=first.start_cell + 288 * i) for i in range(2)
         )
-        return "series", BookSeries(name, "", dice.random() < 0.5, items)
+        return "series", BookSeries(name, "", rng.random() < 0.5, items)
     if roll < 0.58:
-        want = some_place(f"{name}.w", grid, dice)
-        if dice.random() >= 0.3:
+        want = some_place(f"{name}.w", grid, rng)
+        if rng.random() >= 0.3:
             return "join", JoinWaitlist(name, want)
         wanted = LARGE if rules_of(state, ANNEX).seat_fields else ()
         return "join", JoinWaitlist(name, replace(want, seat_id=""), (), wanted)
     if roll < 0.62:
         waiting = list(state.waitlist.by_user.get(person.id, ()))
-        return ("leave", LeaveWaitlist(dice.choice(waiting))) if waiting else None
+        return ("leave", LeaveWaitlist(rng.choice(waiting))) if waiting else None
     if roll < 0.66:
-        return _at_the_corner(person, name, state, dice)
+        return _at_the_corner(person, name, state, rng)
     if roll < 0.68:
         return "log-out-everywhere", EndSessions("")
     if roll < 0.69:
         return "erase", EraseAccount(person.password)
     if roll < 0.72:
         series = state.bookings.series_by_user.get(person.id)
-        return _rest_of(dice.choice(series), name, state, dice) if series else None
+        return _rest_of(rng.choice(series), name, state, rng) if series else None
     if not mine:
         return None
-    target = dice.choice(mine)
+    target = rng.choice(mine)
     if roll < 0.9:
         return "cancel-annex", CancelBooking(target.id, name)
-    if dice.random() < 0.3:  # another seat, at whatever time it has
+    if rng.random() < 0.3:  # another seat, at whatever time it has
         return "move", MoveBooking(
-            target.revision, at_its_time(target, dice.choice(SEATS), grid.rules_revision)
+            target.revision, at_its_time(target, rng.choice(SEATS), grid.rules_revision)
         )
-    return "move", MoveBooking(target.revision, some_place(target.id, grid, dice))
+    return "move", MoveBooking(target.revision, some_place(target.id, grid, rng))
 
 
-def _rest_of(series: Series, name: str, state: State, dice: random.Random) -> Chosen:
+def _rest_of(series: Series, name: str, state: State, rng: random.Random) -> Chosen:
     """Give up the rest of a series, move it to another seat, or give up whatever one has on a day."""
-    roll = dice.random()
+    roll = rng.random()
     left = [
         each for each in map(state.bookings.by_id.get, series.booking_ids) if each and each.status in LIVE
     ]
     if roll < 0.4 and left:
-        seat_id, revision = dice.choice(SEATS), state.spaces.by_id[ANNEX].revision
+        seat_id, revision = rng.choice(SEATS), state.spaces.by_id[ANNEX].revision
         moves = tuple(MoveBooking(each.revision, at_its_time(each, seat_id, revision)) for each in left)
         return "move-rest", MoveSeries(series.id, moves)
     if roll < 0.5:
-        first = opening_of(dice.randrange(DAYS))
+        first = opening_of(rng.randrange(DAYS))
         return "days-off", GiveUpDays(((ANNEX, first, first + 12 * HOURS),), name)
     return "rest", CancelSeries(series.id, "", name)
 
 
-def clerk(name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+def clerk(name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
     """What somebody does for others who tends the front desk, or did until just now."""
-    roll = dice.random()
+    roll = rng.random()
     space_id = ANNEX if roll < 0.8 else CORNER
     days = state.bookings.live_by_seat.values()
     live = [state.bookings.by_id[each] for seat in days for ids in seat.values() for each in ids]
@@ -209,9 +209,9 @@ def clerk(name: str, state: State, regulars: tuple[str, ...], dice: random.Rando
     if roll < 0.45 or not theirs:
         grid = DayGrid(state.spaces.by_id[ANNEX].revision, 12, windows_under(rules_of(state, ANNEX)))
         if roll < 0.2:
-            return "book-guest", BookFor("", f"guest {name}", name, some_place(name, grid, dice))
-        return "book-for", BookFor(dice.choice(regulars), "", "", some_place(name, grid, dice))
-    target = dice.choice(theirs)
+            return "book-guest", BookFor("", f"guest {name}", name, some_place(name, grid, rng))
+        return "book-for", BookFor(rng.choice(regulars), "", "", some_place(name, grid, rng))
+    target = rng.choice(theirs)
     series = state.bookings.series_of(target) if state.version > 2 else None
     if series is not None and target.status == "requested" and roll < 0.75:
         return "answer-series", AnswerSeries(series.id, approved=roll > 0.55)
@@ -225,28 +225,28 @@ def clerk(name: str, state: State, regulars: tuple[str, ...], dice: random.Rando
         return "cancel-for", CancelBooking(target.id, name)
     if roll > 0.95 and state.version > 1:
         return "note-for", WriteNote(target.id, name)
-    there = at_its_time(target, dice.choice(SEATS), state.spaces.by_id[ANNEX].revision)
+    there = at_its_time(target, rng.choice(SEATS), state.spaces.by_id[ANNEX].revision)
     return "move-for", MoveBooking(target.revision, there)
 
 
 def colleague(
-    person: Person, name: str, state: State, regulars: tuple[str, ...], dice: random.Random
+    person: Person, name: str, state: State, regulars: tuple[str, ...], rng: random.Random
 ) -> Chosen:
     """What one of the regulars does about the others: names deputies, stands in for who has named them or had until just now, shows where they
     sit, and wants to hear of who does.
     """
     others = [each for each in regulars if each != person.id]
-    roll = dice.random()
+    roll = rng.random()
     if roll < 0.25:
-        return "deputies", SetDeputies(tuple(dice.sample(others, dice.randrange(3))))
+        return "deputies", SetDeputies(tuple(rng.sample(others, rng.randrange(3))))
     if roll < 0.4 and state.version > 1:
-        shown_to: ShownTo = dice.choice(("", "groups", "everybody", "everybody"))
+        shown_to: ShownTo = rng.choice(("", "groups", "everybody", "everybody"))
         return "show", ShowTo(shown_to)
     if roll < 0.5 and state.version > 1:
         shown = [each for each in others if (chosen := state.accounts.choices.get(each)) and chosen.shown_to]
-        return "follow", Follow((dice.choice(shown or others),))
+        return "follow", Follow((rng.choice(shown or others),))
     named_by = tuple(state.accounts.represents.get(person.id, ()))
-    owner = dice.choice(named_by if named_by and dice.random() < 0.8 else others)
+    owner = rng.choice(named_by if named_by and rng.random() < 0.8 else others)
     theirs = [
         booking
         for booking_id in state.user_bookings(owner)
@@ -254,11 +254,11 @@ def colleague(
     ]
     if roll < 0.8 or not theirs:
         grid = DayGrid(state.spaces.by_id[ANNEX].revision, 12, windows_under(rules_of(state, ANNEX)))
-        return "stand-in", BookFor(owner, "", "", some_place(name, grid, dice))
-    return "give-back-for", CancelBooking(dice.choice(theirs).id, name)
+        return "stand-in", BookFor(owner, "", "", some_place(name, grid, rng))
+    return "give-back-for", CancelBooking(rng.choice(theirs).id, name)
 
 
-def zone_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+def zone_keeper(name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
     """What an administrator does about the group for which one seat of the annex is kept."""
     space, rules = state.spaces.by_id[ANNEX], rules_of(state, ANNEX)
     consent = ChangeConsent("", "keep", name)
@@ -270,41 +270,41 @@ def zone_keeper(name: str, state: State, regulars: tuple[str, ...], dice: random
     if rules.seat_fields and not details.values:
         large = replace(details, values=(FieldValue(SIZE.id, 2),))
         return "describe", PutSeat(space.revision, False, large, consent)
-    if not rules.zones or dice.random() < 0.1:
+    if not rules.zones or rng.random() < 0.1:
         fields = (SIZE,) if state.version > 1 and not rules.seat_fields else ()
         kept = ZoneRules(GROUP, (GROUP,), approval_minutes=APPROVAL_MINUTES if state.version > 1 else 0)
         rules = replace(rules, zones=() if rules.zones else (kept,), seat_fields=fields)
         terms = space.revision, space.name, space.timezone, space.slot_minutes
         return "zone", ReviseSpace(ANNEX, *terms, rules, (), MAX_CELL, consent, windows_under(rules))
-    user_id = dice.choice(regulars)
+    user_id = rng.choice(regulars)
     is_member = GROUP in state.accounts.groups_of(user_id)
     return "members", ChangeGroup(GROUP, () if is_member else (user_id,), (user_id,) if is_member else ())
 
 
-def furnisher(name: str, state: State, dice: random.Random) -> Chosen:
+def furnisher(name: str, state: State, rng: random.Random) -> Chosen:
     """What an administrator does with a space that nobody books: makes it, adds and deletes seats, deletes it."""
     space = state.spaces.by_id.get(SPARE)
     if space is None:
         return "furnish", CreateSpace(NewSpace(SPARE, name, "UTC", 0, 1440, 60, (Seat(name, name),)))
-    if dice.random() < 0.4:
+    if rng.random() < 0.4:
         return "furnish", DeleteSpace(SPARE, space.revision)
     added, deleted = (SeatDetails(SPARE, name, name),), tuple(seat.id for seat in space.seats[:1])
     return "furnish", ChangeSeats(SPARE, space.revision, added, (), deleted, ChangeConsent("", "keep", ""))
 
 
-def some_place(booking_id: str, grid: DayGrid, dice: random.Random) -> BookSeat:
+def some_place(booking_id: str, grid: DayGrid, rng: random.Random) -> BookSeat:
     """One or two hours in the annex."""
-    hour = min(dice.randrange(HOURS), dice.randrange(HOURS))  # the early ones are wanted most
-    slots = dice.choice((1, 1, 2)) if hour + 2 <= HOURS else 1
+    hour = min(rng.randrange(HOURS), rng.randrange(HOURS))  # the early ones are wanted most
+    slots = rng.choice((1, 1, 2)) if hour + 2 <= HOURS else 1
     return BookSeat(
-        booking_id, ANNEX, dice.choice(SEATS), opening_of(dice.choice((0, 0, 1, 2))) + 12 * hour, slots, grid
+        booking_id, ANNEX, rng.choice(SEATS), opening_of(rng.choice((0, 0, 1, 2))) + 12 * hour, slots, grid
     )
 
 
-def _at_the_corner(person: Person, name: str, state: State, dice: random.Random) -> Chosen:
+def _at_the_corner(person: Person, name: str, state: State, rng: random.Random) -> Chosen:
     expected = [each for each in state.user_bookings(person.id) if each in state.check_ins.expected]
     if expected:
-        return "check-in", CheckIn(dice.choice(expected))
+        return "check-in", CheckIn(rng.choice(expected))
     mine = (state.bookings.by_id[each] for each in state.user_bookings(person.id))
     now_cell = state.now_ms // CELL_MS
     running = [each for each in mine if each.status in LIVE and each.start_cell <= now_cell < each.end_cell]
@@ -319,28 +319,28 @@ def _at_the_corner(person: Person, name: str, state: State, dice: random.Random)
             booking.id, CORNER, booking.seat_id, booking.start_cell, now_cell + 3 - booking.start_cell, grid
         )
         return "extend", MoveBooking(booking.revision, longer)
-    if state.version > 2 and dice.random() < 0.3:
-        here = BookSeat(name, CORNER, dice.choice(SEATS[1:]), now_cell, 3, grid)
+    if state.version > 2 and rng.random() < 0.3:
+        here = BookSeat(name, CORNER, rng.choice(SEATS[1:]), now_cell, 3, grid)
         return "sit-here", BookFor("", "", "", here, here=True)
-    return "book-corner", BookSeat(name, CORNER, SEATS[0], SOON + dice.randrange(2), 1, grid)
+    return "book-corner", BookSeat(name, CORNER, SEATS[0], SOON + rng.randrange(2), 1, grid)
 
 
 def administrator(
-    person: Person, name: str, state: State, regulars: list[str], dice: random.Random
+    person: Person, name: str, state: State, regulars: list[str], rng: random.Random
 ) -> tuple[Chosen | None, tuple[str, ...]]:
     """What an administrator does next, and the bookings that a dry run of it listed."""
-    roll = dice.random()
+    roll = rng.random()
     if roll < 0.16:
-        user_id = dice.choice(regulars)
-        standing = state.accounts.standings.get(user_id)
-        blocked = standing is not None and standing.blocked_at_ms > 0
-        if not blocked and dice.random() < 0.5:
+        user_id = rng.choice(regulars)
+        account_status = state.accounts.statuses.get(user_id)
+        blocked = account_status is not None and account_status.blocked_at_ms > 0
+        if not blocked and rng.random() < 0.5:
             return None, ()  # rather let people in than keep them out
         return ("block", SetBlocked(user_id, not blocked)), ()
     if roll < 0.19:
-        return ("reset", ResetPassword(dice.choice(regulars), f"one-time-{name}")), ()
+        return ("reset", ResetPassword(rng.choice(regulars), f"one-time-{name}")), ()
     if roll < 0.21:
-        return ("end-sessions", EndSessionsOf(dice.choice(regulars))), ()
+        return ("end-sessions", EndSessionsOf(rng.choice(regulars))), ()
     if roll < 0.25:
         if person.id != HEAD:
             return None, ()
@@ -348,8 +348,8 @@ def administrator(
             "role",
             SetRole(DEPUTY, "user" if state.accounts.users[DEPUTY].role == "admin" else "admin"),
         ), ()
-    then: OnAffected = dice.choice(("keep", "cancel"))
-    change = _seat(name, state, then, dice) if roll < 0.6 else _space(name, state, then, dice)
+    then: OnAffected = rng.choice(("keep", "cancel"))
+    change = _seat(name, state, then, rng) if roll < 0.6 else _space(name, state, then, rng)
     touched: list[Booking] | None
     if isinstance(change, PutSeat):
         touched = affected_by_seat(state, change.details, state.now_ms)
@@ -360,20 +360,20 @@ def administrator(
     return ("seat" if isinstance(change, PutSeat) else "space", change), tuple(each.id for each in listed)
 
 
-def _space(name: str, state: State, then: OnAffected, dice: random.Random) -> ReviseSpace:
+def _space(name: str, state: State, then: OnAffected, rng: random.Random) -> ReviseSpace:
     space, rules = state.spaces.by_id[ANNEX], rules_of(state, ANNEX)
     title, closing = space.name, ()
-    roll = dice.random()
+    roll = rng.random()
     if roll < 0.2:
         title = name
     elif roll < 0.5:
-        limit = dice.choice((0, 2, 3))
+        limit = rng.choice((0, 2, 3))
         rules = replace(
             rules, policy=Policy(live_bookings=limit, daily_minutes=DAILY_MINUTES if limit == 3 else 0)
         )
     else:
         closed = closed_days(rules)
-        day = dice.randrange(DAYS)
+        day = rng.randrange(DAYS)
         days = sorted(set(closed) ^ {day})
         first = LATER // 288 + EPOCH_ORDINAL
         rules = replace(
@@ -397,10 +397,10 @@ def _space(name: str, state: State, then: OnAffected, dice: random.Random) -> Re
     )
 
 
-def _seat(name: str, state: State, then: OnAffected, dice: random.Random) -> PutSeat:
-    seat_id = dice.choice(SEATS)
+def _seat(name: str, state: State, then: OnAffected, rng: random.Random) -> PutSeat:
+    seat_id = rng.choice(SEATS)
     before = state.spaces.details_of(ANNEX, seat_id)
-    roll = dice.random()
+    roll = rng.random()
     retired = before is not None and before.retired
     outages = before.outages if before is not None else ()
     if retired or roll < 0.15:
@@ -408,8 +408,8 @@ def _seat(name: str, state: State, then: OnAffected, dice: random.Random) -> Put
     elif outages:
         outages = ()
     else:
-        start = opening_of(dice.randrange(DAYS)) + 12 * dice.randrange(HOURS)
-        outages = (Outage(start, start + 12 * dice.randint(1, 3), ""),)
+        start = opening_of(rng.randrange(DAYS)) + 12 * rng.randrange(HOURS)
+        outages = (Outage(start, start + 12 * rng.randint(1, 3), ""),)
     zone = "" if before is None else before.zone
     values = () if before is None else before.values
     details = SeatDetails(ANNEX, seat_id, seat_id, zone, retired=retired, outages=outages, values=values)

@@ -3,7 +3,7 @@ administrators who close days, retire seats, set policies, block, reset, promote
 others, and are put at the front desk of a space and taken from it; there a seat is kept for a group, whose members come and go, and the regulars
 name deputies, stand in for each other, and show where they sit.
 
-They keep to spaces and users of their own, so the witness's history stays one of plain bookings. What they were promised is judged at
+They keep to spaces and users of their own, so the witness's history stays one of plain bookings. What they were promised is checked at
 the end (`promises`), from the feed of the state and from the answers they got.
 """
 
@@ -26,7 +26,7 @@ from deskraft.statemachine.versions import SINCE
 from scripts.tools.model.rooms import violations as room_violations
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.workloads import assignments, factors, rooms
-from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
 from scripts.tools.simulator.workloads.deferral import with_review
 from scripts.tools.simulator.workloads.passes import pass_complaints, pass_keeper
 from scripts.tools.simulator.workloads.people import (
@@ -114,7 +114,7 @@ class Product:
 
     def start(self) -> None:
         """Soon after the cluster was born."""
-        self._world.at(BIRTH_AT + BEGINS_AFTER, lambda: self._prepare(self._preparations()))
+        self._world.at(BOOTSTRAP_AT + BEGINS_AFTER, lambda: self._prepare(self._preparations()))
 
     def _preparations(self) -> Iterator[tuple[str, Command, str]]:
         seats = tuple(Seat(seat, seat) for seat in SEATS)
@@ -140,16 +140,16 @@ class Product:
         self._world.clients.begin(operation, HEAD if session else "x", session, lambda: self._prepare(left))
 
     def _act(self) -> None:
-        world, dice = self._world, self._rng
+        world, rng = self._world, self._rng
         if world.calm:
             return
-        world.at(dice.expovariate(1 / self._every_seconds), self._act)
+        world.at(rng.expovariate(1 / self._every_seconds), self._act)
         free = [person for person in self._people.values() if not person.busy and not person.gone]
         states = [node.core.state for node in world.nodes.values() if node.core is not None]
         if not free or not states:
             return
         weights = [ADMINISTRATORS_SHARE if person.id in (HEAD, DEPUTY) else 1 for person in free]
-        person, state = dice.choices(free, weights)[0], dice.choice(states)
+        person, state = rng.choices(free, weights)[0], rng.choice(states)
         if (
             CORNER not in state.spaces.by_id
             or person.id not in state.accounts.users
@@ -162,8 +162,8 @@ class Product:
         name = f"p{len(self.acts)}"
         listed: tuple[str, ...] = ()
         if not person.session or person.one_time:
-            chosen = account(person, name, state, dice)
-            chosen = factors.with_proof(chosen, state, dice)
+            chosen = account(person, name, state, rng)
+            chosen = factors.with_proof(chosen, state, rng)
         elif (
             self._meetings and person.id in (HEAD, DEPUTY) and state.version > 2 and not rooms.is_ready(state)
         ):
@@ -172,39 +172,39 @@ class Product:
             self._meetings
             and person.id in REGULARS
             and rooms.is_ready(state)
-            and dice.random() < MEETINGS_SHARE
+            and rng.random() < MEETINGS_SHARE
         ):
-            chosen = rooms.next_act(person.id, name, state, REGULARS, dice)
-        elif self._second_factors and state.version > 1 and dice.random() < FACTOR_SHARE:
-            chosen = factors.next_act(person.id, name, state, REGULARS, dice)
-        elif self._fixed_desks and state.version >= SINCE["AssignSeat"] and dice.random() < FIXED_DESKS_SHARE:
-            chosen = assignments.next_act(person.id, name, state, REGULARS, dice)
-        elif person.id in REGULARS and self._clerks and dice.random() < COLLEAGUES_SHARE:
-            chosen = colleague(person, name, state, REGULARS, dice)
+            chosen = rooms.next_act(person.id, name, state, REGULARS, rng)
+        elif self._second_factors and state.version > 1 and rng.random() < FACTOR_SHARE:
+            chosen = factors.next_act(person.id, name, state, REGULARS, rng)
+        elif self._fixed_desks and state.version >= SINCE["AssignSeat"] and rng.random() < FIXED_DESKS_SHARE:
+            chosen = assignments.next_act(person.id, name, state, REGULARS, rng)
+        elif person.id in REGULARS and self._clerks and rng.random() < COLLEAGUES_SHARE:
+            chosen = colleague(person, name, state, REGULARS, rng)
         elif person.id in REGULARS:
-            chosen_or_none = regular(person, name, state, dice)
+            chosen_or_none = regular(person, name, state, rng)
             if chosen_or_none is None:
                 return
             chosen = chosen_or_none
         elif person.id in self._clerks:
-            chosen = clerk(name, state, REGULARS, dice)
-        elif self._programs and person.id == HEAD and state.version > 1 and dice.random() < PROGRAMS_SHARE:
-            person, chosen = program(person, name, state, dice)
-        elif self._passes and state.version > 2 and dice.random() < PASSES_SHARE:
-            chosen = pass_keeper(name, state, REGULARS, dice)
-        elif self._quotas and dice.random() < QUOTA_SHARE:
-            chosen = quota_keeper(person.id, name, state, REGULARS, dice)
-        elif self._clerks and dice.random() < STAFF_SHARE:
-            desks = dice.choice(((), (ANNEX,), (CORNER,), (ANNEX, CORNER)))
-            chosen = "staff", SetStaff(dice.choice(self._clerks), desks)
-        elif self._clerks and dice.random() < ZONE_SHARE:
-            chosen = zone_keeper(name, state, REGULARS, dice)
-        elif self._clerks and state.version >= DELETION_VERSION and dice.random() < FURNISH_SHARE:
-            chosen = furnisher(name, state, dice)
+            chosen = clerk(name, state, REGULARS, rng)
+        elif self._programs and person.id == HEAD and state.version > 1 and rng.random() < PROGRAMS_SHARE:
+            person, chosen = program(person, name, state, rng)
+        elif self._passes and state.version > 2 and rng.random() < PASSES_SHARE:
+            chosen = pass_keeper(name, state, REGULARS, rng)
+        elif self._quotas and rng.random() < QUOTA_SHARE:
+            chosen = quota_keeper(person.id, name, state, REGULARS, rng)
+        elif self._clerks and rng.random() < STAFF_SHARE:
+            desks = rng.choice(((), (ANNEX,), (CORNER,), (ANNEX, CORNER)))
+            chosen = "staff", SetStaff(rng.choice(self._clerks), desks)
+        elif self._clerks and rng.random() < ZONE_SHARE:
+            chosen = zone_keeper(name, state, REGULARS, rng)
+        elif self._clerks and state.version >= DELETION_VERSION and rng.random() < FURNISH_SHARE:
+            chosen = furnisher(name, state, rng)
         else:
             others = (*REGULARS, *self._clerks)
             present = [user_id for user_id in others if not self._people[user_id].gone]
-            chosen_or_none, listed = administrator(person, name, state, present or [DEPUTY], dice)
+            chosen_or_none, listed = administrator(person, name, state, present or [DEPUTY], rng)
             if chosen_or_none is None:
                 return
             chosen = chosen_or_none

@@ -34,11 +34,11 @@ if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.product import Act
 
 
-def program(head: Person, name: str, state: State, dice: random.Random) -> tuple[Person, Chosen]:
+def program(head: Person, name: str, state: State, rng: random.Random) -> tuple[Person, Chosen]:
     """Who does what next: the administrator, or a program with a token that may have ended."""
-    roll, service_id = dice.random(), next(iter(state.accounts.services), "")
+    roll, service_id = rng.random(), next(iter(state.accounts.services), "")
     if roll < 0.2:
-        return head, _keys(name, state, dice)
+        return head, _keys(name, state, rng)
     if not service_id:
         return head, ("add-service", AddServiceAccount(name, name, name, "user", ""))
     token_id = next(iter(state.accounts.tokens_by_user.get(service_id, ())), "")
@@ -53,11 +53,11 @@ def program(head: Person, name: str, state: State, dice: random.Random) -> tuple
     if roll < 0.4:
         return head, ("revoke-token", RevokeToken(token_id, service_id))
     grid = DayGrid(state.spaces.by_id[ANNEX].revision, 12, windows_under(rules_of(state, ANNEX)))
-    return Person(service_id, session=token_id), ("book-by-token", some_place(name, grid, dice))
+    return Person(service_id, session=token_id), ("book-by-token", some_place(name, grid, rng))
 
 
-def _keys(name: str, state: State, dice: random.Random) -> Chosen:
-    roll, key, wrapped = dice.random(), SigningKey(name, "EdDSA", b"", 0), Sealed(((name, b""),), (), b"")
+def _keys(name: str, state: State, rng: random.Random) -> Chosen:
+    roll, key, wrapped = rng.random(), SigningKey(name, "EdDSA", b"", 0), Sealed(((name, b""),), (), b"")
     if not state.data_keys:
         return "add-data-key", AddDataKey(DataKey("storage", wrapped))
     if roll < 0.3:

@@ -500,8 +500,8 @@ def _kept(acts: list[Act], state: State, bookings: Container[str]) -> list[str]:
             there = [it.user_id for it in command.people if it.user_id in state.accounts.users]
         whole = outcome.result.added if isinstance(outcome.result, Imported) else len(items)
         # Who is blocked between two attempts is refused at the second, and does not learn what became of the first.
-        untold = outcome.code == "unauthenticated" and operation.attempts > 1
-        if not untold and len(there) != (whole if outcome.ok else 0):
+        unreported = outcome.code == "unauthenticated" and operation.attempts > 1
+        if not unreported and len(there) != (whole if outcome.ok else 0):
             found.append(f"{operation.key} ended {outcome.code}, and {there} are there")
         match outcome.result:
             case Booking(id=name):

@@ -77,49 +77,49 @@ def dated(value: T) -> T:
 
 
 def quota_keeper(
-    actor_id: str, name: str, state: State, regulars: tuple[str, ...], dice: random.Random
+    actor_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random
 ) -> Chosen:
     """An administrator sets quotas for everybody, a group or one person, or imports something."""
     if PART_TIME not in state.accounts.groups:
         return "group", PutGroup(PART_TIME, PART_TIME, new=True)
-    roll, user_id = dice.random(), dice.choice(regulars)
+    roll, user_id = rng.random(), rng.choice(regulars)
     if roll < 0.03 and state.version > 2:
-        return _picture(name, state, dice)
+        return _picture(name, state, rng)
     if roll < 0.25 and state.version > 1:
-        return _import(name, state, regulars, dice)
+        return _import(name, state, regulars, rng)
     if roll < 0.4:
         change = ((), (user_id,)) if PART_TIME in state.accounts.groups_of(user_id) else ((user_id,), ())
         return "members", ChangeGroup(PART_TIME, *change)
     if roll < 0.7 and actor_id == HEAD:  # one at a time: the event does not say which command it came from
-        start = opening_of(dice.randrange(DAYS))
-        own = (OwnPolicy(ANNEX, _policy(dice)),) if dice.random() < 0.5 else ()
-        return "own-limits", SetLimits(user_id, own, (start, start + 24) if dice.random() < 0.3 else (0, 0))
+        start = opening_of(rng.randrange(DAYS))
+        own = (OwnPolicy(ANNEX, _policy(rng)),) if rng.random() < 0.5 else ()
+        return "own-limits", SetLimits(user_id, own, (start, start + 24) if rng.random() < 0.3 else (0, 0))
     space = state.spaces.by_id[ANNEX]
-    of_group = (GroupPolicy(PART_TIME, _policy(dice)),)
-    rules = replace(rules_of(state, ANNEX), policy=_policy(dice), group_policies=of_group)
+    of_group = (GroupPolicy(PART_TIME, _policy(rng)),)
+    rules = replace(rules_of(state, ANNEX), policy=_policy(rng), group_policies=of_group)
     terms = space.revision, space.name, space.timezone, space.slot_minutes
     consent = ChangeConsent("", "keep", name)
     return "quotas", ReviseSpace(ANNEX, *terms, rules, (), MAX_CELL, consent, windows_under(rules))
 
 
-def _picture(name: str, state: State, dice: random.Random) -> Chosen:
+def _picture(name: str, state: State, rng: random.Random) -> Chosen:
     unused = tuple(part.id for part in state.spaces.unused_parts())
-    if not unused or dice.random() < 0.3:
+    if not unused or rng.random() < 0.3:
         return "picture-part", AddPicturePart(name.encode())
     return "picture", PutPicture(ANNEX, "", "image/png", 8, 8, 8, b"", unused[:2], unused[2:4])
 
 
-def _policy(dice: random.Random) -> Policy:
-    return Policy(weekly_minutes=dice.choice((0, 120, 180)), monthly_minutes=dice.choice((0, 120, 240)))
+def _policy(rng: random.Random) -> Policy:
+    return Policy(weekly_minutes=rng.choice((0, 120, 180)), monthly_minutes=rng.choice((0, 120, 240)))
 
 
-def _import(name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
-    roll, revision = dice.random(), state.spaces.by_id[ANNEX].revision
-    rows = [f"{name}.{row}" for row in range(dice.randint(1, 3))]
+def _import(name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
+    roll, revision = rng.random(), state.spaces.by_id[ANNEX].revision
+    rows = [f"{name}.{row}" for row in range(rng.randint(1, 3))]
     if roll < 0.2:
         groups = ((), (PART_TIME,), ("unknown",))
         people = tuple(
-            NewPerson(row, row, row, dice.choice(groups), blocked=roll < 0.04 and state.version >= 3)
+            NewPerson(row, row, row, rng.choice(groups), blocked=roll < 0.04 and state.version >= 3)
             for row in rows
         )
         return "import-people", ImportPeople(people)
@@ -133,12 +133,12 @@ def _import(name: str, state: State, regulars: tuple[str, ...], dice: random.Ran
         )  # each import has an hour of its own, so none overlaps the archive
         start = 12 * (imports + 1)
         past = tuple(
-            PastBooking(row, ANNEX, seat, start, start + 12, 1, dice.choice(regulars), "", "a note")
+            PastBooking(row, ANNEX, seat, start, start + 12, 1, rng.choice(regulars), "", "a note")
             for row, seat in zip(rows, SEATS, strict=False)
         )
         return "import-bookings", ImportBookings((), History(past, imports, name.encode()))
     grid = DayGrid(revision, 12, windows_under(rules_of(state, ANNEX)))
-    items = tuple(BookFor(dice.choice(regulars), "", "", some_place(row, grid, dice)) for row in rows)
+    items = tuple(BookFor(rng.choice(regulars), "", "", some_place(row, grid, rng)) for row in rows)
     return "import-bookings", ImportBookings(items)
 
 

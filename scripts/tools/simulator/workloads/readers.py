@@ -1,7 +1,7 @@
 """Readers of the event feed: each follows one member, resumes on another, and records its events.
 
 They begin and go on by the code that serves streams over HTTP (`api.delivery.events.hub.first_message`, `EventLog.after`), and draw from chance of
-their own, so a world is the same with them and without. What they received is judged at the end: no event is missing, none comes
+their own, so a world is the same with them and without. What they received is checked at the end: no event is missing, none comes
 twice or out of order, none differs from what another reader received under the same place, every one belongs to a
 committed entry, and together they are the feed that all members have.
 """
@@ -96,15 +96,17 @@ class Readers:
     def _complain(self, text: str) -> None:
         self._complaints.append(text)
 
-    def judge(self, feed: EventLog) -> None:
+    def check(self, feed: EventLog) -> None:
         """At the end, when all members are equal: `feed` is theirs. Raises ViolationError."""
-        committed = self._world.judge.has_committed
+        committed = self._world.checker.has_committed
         if feed.last is None:
             self._complain("it is empty")
         for reader in self._readers:
             self._read(reader, feed, len(feed))
             wanted = feed.after(BEGINNING, len(feed))
-            if (received := _forgetting(reader.received, feed)) != (wanted := _forgetting(wanted, feed)):
+            if (received := _without_erased(reader.received, feed)) != (
+                wanted := _without_erased(wanted, feed)
+            ):
                 self._complain(f"{reader.name} received {_departure(received, wanted)}")
             for index, position, _ in reader.received:
                 if not committed(index):
@@ -115,7 +117,7 @@ class Readers:
             raise ViolationError(f"the feed: {self._complaints[0]}")
 
 
-def _forgetting(received: list[LoggedEvent], feed: EventLog) -> list[LoggedEvent]:
+def _without_erased(received: list[LoggedEvent], feed: EventLog) -> list[LoggedEvent]:
     """What was received, without those who have been erased since: the feed no longer names them."""
     erased = [
         event.user_id for _, _, event in feed.after(BEGINNING, len(feed)) if isinstance(event, AccountErased)
@@ -126,7 +128,7 @@ def _forgetting(received: list[LoggedEvent], feed: EventLog) -> list[LoggedEvent
     for row in received:
         kept.append(row)
     for user_id in erased:
-        kept.forget(user_id)
+        kept.purge(user_id)
     return kept.after(BEGINNING, len(received))
 
 

@@ -56,32 +56,32 @@ def set_up(state: State) -> Chosen:
     return "rooms", ReviseSpace(ROOMS, space.revision, ROOMS, "UTC", 60, rules, (), MAX_CELL, _KEEP)
 
 
-def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], dice: random.Random) -> Chosen:
+def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
     """What a regular does about meetings."""
     people = [
         *(Invitee(each) for each in regulars if each != user_id),
         Invitee("", "Guest", "guest@example.org"),
     ]
-    invitations = Invitations(tuple(dice.sample(people, dice.randint(1, min(4, len(people))))))
+    invitations = Invitations(tuple(rng.sample(people, rng.randint(1, min(4, len(people))))))
     grid = DayGrid(state.spaces.by_id[ROOMS].revision, 12, ((LATER, HOURS),))
 
     def place(booking_id: str) -> BookSeat:
         return BookSeat(
-            booking_id, ROOMS, dice.choice(list(CAPACITIES)), LATER + 12 * dice.randrange(HOURS), 1, grid
+            booking_id, ROOMS, rng.choice(list(CAPACITIES)), LATER + 12 * rng.randrange(HOURS), 1, grid
         )
 
     own = (state.bookings.by_id[each] for each in state.user_bookings(user_id))
     mine = [each for each in own if each.space_id == ROOMS and each.status in LIVE]
-    invited, roll = sorted(state.meetings.by_member.get(user_id, ())), dice.random()
+    invited, roll = sorted(state.meetings.by_member.get(user_id, ())), rng.random()
     if invited and roll < 0.2:
-        return "decline-meeting", DeclineMeeting(dice.choice(invited))
+        return "decline-meeting", DeclineMeeting(rng.choice(invited))
     if not mine or roll < 0.45:
         return "book-room", BookRoom(BookFor("", "", "", place(name), subject=name), invitations)
-    target = dice.choice(mine)
+    target = rng.choice(mine)
     if roll < 0.6:
         return "attendees", SetAttendees(target.id, invitations)
     if roll < 0.67:
-        return "decline-meeting", DeclineAsGuest(target.id, dice.randint(1, 3))
+        return "decline-meeting", DeclineAsGuest(target.id, rng.randint(1, 3))
     if roll < 0.87:
         return "move-meeting", MoveBooking(target.revision, place(target.id))
     return "cancel-meeting", CancelBooking(target.id, name)

@@ -1,6 +1,6 @@
 """People who come by single sign-on, their provider, and an administrator who approves, unlinks and deletes. Commands carry origins.
 
-Judged at the end, from the answers: a flow opens one session at most, none without the required group, none outlives its log-out at the provider,
+Checked at the end, from the answers: a flow opens one session at most, none without the required group, none outlives its log-out at the provider,
 no two subjects share an account, and each log-in has exactly one record in an intact security log.
 """
 
@@ -24,7 +24,7 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import State
 from deskraft.wire.security_log import SecurityRecordView
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.workloads.clients import BIRTH_AT, Operation
+from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
 from scripts.tools.simulator.workloads.people import FOR_EVER_MS, HEAD
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ class Visitors:
 
     def start(self) -> None:
         """Soon after the cluster was born."""
-        self._world.at(BIRTH_AT, self._act)
+        self._world.at(BOOTSTRAP_AT, self._act)
 
     def _act(self) -> None:
         world = self._world
@@ -68,18 +68,18 @@ class Visitors:
 
     def _choose(self, state: State, name: str) -> tuple[Command, Session | None]:
         """From what one member knows, which may be old."""
-        dice, admin = self._rng, state.accounts.sessions.get(SESSION)
+        rng, admin = self._rng, state.accounts.sessions.get(SESSION)
         if admin is None:
             return OpenSession(SESSION, HEAD, "hash", "", FOR_EVER_MS), None
         if not state.sso.providers:
             return PutProvider(PROVIDER), admin
-        subject = dice.choice(SUBJECTS)
-        groups = ("staff",) * (dice.random() < 0.85)
+        subject = rng.choice(SUBJECTS)
+        groups = ("staff",) * (rng.random() < 0.85)
         claims = sso.Claims("corp", PROVIDER.issuer, subject, f"sid-{subject}", subject, subject, "", groups)
-        flow = dice.choice(self.operations).key if dice.random() < 0.3 else name  # a replay
+        flow = rng.choice(self.operations).key if rng.random() < 0.3 else name  # a replay
         choices: list[tuple[Command, Session | None]] = [
             *[(sso.ProviderLogIn(flow, claims, f"u-{name}", f"s-{name}", FOR_EVER_MS), None)] * 8,
-            (sso.ProviderLogOut("corp", subject, dice.choice(("", claims.sid)), f"out-{name}"), None),
+            (sso.ProviderLogOut("corp", subject, rng.choice(("", claims.sid)), f"out-{name}"), None),
             (NoteFailures((Failure("log-in-failed", "", "sso-failed", "corp", 1, ORIGIN),)), None),
         ]
         user = state.user_by_login_key(subject)
@@ -94,7 +94,7 @@ class Visitors:
                     (DisownRecord(state.security.of(user.id)[-1].number), session),
                     (sso.LinkIdentity(flow, claims), session),
                 ]
-        return dice.choice(choices)
+        return rng.choice(choices)
 
     def complaints(self, state: State) -> list[str]:
         """Where the state is not what was promised."""

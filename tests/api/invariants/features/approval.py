@@ -21,7 +21,7 @@ class Approval(Machine):
         super().prepare()
         self.lapses = {}  # by request: the first and the last minute at which it may lapse
 
-    def answer(self, booking_id, verdict):
+    def respond(self, booking_id, verdict):
         answer = self.call(STAFF, "POST", f"bookings/{booking_id}/{verdict}")
         self.require(answer.ok, Invariant.MANUAL, f"{verdict}-{answer.code}")
         self.conclude(answer, Cause(verdict, STAFF), [booking_id])
@@ -92,8 +92,8 @@ class Approval(Machine):
 
     @precondition(requests)
     @rule(pick=picks, verdict=st.sampled_from(("approve", "decline", "approve")))
-    def staff_answers(self, pick, verdict):
-        self.answer(pick_from(requests(self), pick).id, verdict)
+    def staff_decides(self, pick, verdict):
+        self.respond(pick_from(requests(self), pick).id, verdict)
 
     @precondition(requests)
     @rule(
@@ -104,10 +104,10 @@ class Approval(Machine):
     )
     def member_changes_an_approved_booking(self, pick, seat, end, then):
         booking = pick_from(requests(self), pick)
-        self.answer(booking.id, "approve")
+        self.respond(booking.id, "approve")
         place = booking.place
         seat = place.seat if end else pick_from(list(self.model.spaces[place.space].zone_of_seat), seat)
         if self.model.bookings[booking.id].live:
             self.move(booking.owner, booking.id, replace(place, seat=seat, end=place.end + end))
         if then and self.model.bookings[booking.id].status == "requested":
-            self.answer(booking.id, then)
+            self.respond(booking.id, then)

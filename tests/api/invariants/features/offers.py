@@ -1,4 +1,4 @@
-"""Suggestions, alternatives and free slots: the model judges every offer, and one of them is booked."""
+"""Suggestions, alternatives and free slots: the model checks every offer, and one of them is booked."""
 
 from __future__ import annotations
 

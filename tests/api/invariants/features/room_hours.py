@@ -52,7 +52,7 @@ class RoomHours(Machine):
             self.require(found["balance"] == expected, Invariant.PASSES, "hours-differ", (found, expected))
         self.require(not (wrong := violations(self.cluster.state)), Invariant.PASSES, "unbalanced", wrong)
 
-    def _ask(self, wanted, name=""):
+    def _request(self, wanted, name=""):
         """Book, or move the booking of that name. The cost that is shown first must be right."""
         before = self.uses.get(name)
         more = wanted.end - wanted.start - (before.end - before.start if before else 0)
@@ -88,20 +88,20 @@ class RoomHours(Machine):
 
     @rule(owner=owners, offset=offsets, slots=lengths)
     def book_room(self, owner, offset, slots):
-        self._ask(Use(owner, self._slot(offset), self._slot(offset + slots)))
+        self._request(Use(owner, self._slot(offset), self._slot(offset + slots)))
 
     @precondition(_current)
     @rule(pick=picks, offset=offsets, slots=lengths)
     def move_or_extend(self, pick, offset, slots):
         name, use = pick_from(self._current(), pick)
         if use.start > self.model.now:
-            self._ask(replace(use, start=self._slot(offset), end=self._slot(offset + slots)), name)
+            self._request(replace(use, start=self._slot(offset), end=self._slot(offset + slots)), name)
         else:
-            self._ask(replace(use, end=self._slot(slots)), name)
+            self._request(replace(use, end=self._slot(slots)), name)
 
     @precondition(_current)
     @rule(pick=picks, action=st.sampled_from(("cancel", "end")))
-    def give_back(self, pick, action):
+    def cancel_booking(self, pick, action):
         """A booking that has begun pays through its running slot."""
         name, use = pick_from(self._current(), pick)
         has_begun = use.start < self.model.now
@@ -125,4 +125,4 @@ class RoomHours(Machine):
         self.cluster.set_clock(self.model.now)
         self._check()
         if then and (running := [at for at, (_, use) in enumerate(self._current()) if use.start <= hour]):
-            self.give_back(running[0], then)
+            self.cancel_booking(running[0], then)

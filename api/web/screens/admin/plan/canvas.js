@@ -1,7 +1,7 @@
 // The editor's drawing: it shows a draft, and touches only the desks that have changed.
 
 import { svg } from "../../../lib/dom.js";
-import { say } from "../../../lib/i18n.js";
+import { translate } from "../../../lib/i18n.js";
 import { drawDesk, hasChair, transformOf } from "../../../lib/plan/desk.js";
 import { boundsOf, centreOf, pictureBox, rectOf, usualSide } from "../../../lib/plan/geometry.js";
 import { Viewport } from "../../../lib/plan/viewport.js";
@@ -22,7 +22,7 @@ export function describe(draft, id) {
 export class Canvas {
   constructor(draft) {
     this.draft = draft;
-    this.view = new Viewport(say("plan.title"), (event) => event.button === 1);
+    this.view = new Viewport(translate("plan.title"), (event) => event.button === 1);
     /** @type {Map<string, any>} */
     this.desks = new Map(); // what is drawn of each, by id
     this.usual = 1;

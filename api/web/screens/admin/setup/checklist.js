@@ -1,6 +1,6 @@
 // What is left to set up, and how to do each thing. Nothing is ticked by hand: the cluster says what is done.
 
-import { ask } from "../../../lib/api.js";
+import { apiRequest } from "../../../lib/api.js";
 import { el, icon } from "../../../lib/dom.js";
 import { hash } from "../../../lib/route.js";
 import { href, t } from "../common.js";
@@ -19,7 +19,7 @@ const BACKUPS = "deskraft cluster backups --every 6h --keep 28 --to /var/backups
 export async function readProgress() {
   const [listed, diagnosis, setup] = await Promise.all(
     ["admin/spaces", "cluster/diagnosis", "admin/setup"].map(
-      async (path) => (await ask("GET", `/api/v1/${path}`)).body,
+      async (path) => (await apiRequest("GET", `/api/v1/${path}`)).body,
     ),
   );
   return { spaces: listed.items, unlimited: diagnosis.unlimited_spaces ?? [], setup };

@@ -3,14 +3,14 @@
 // The first three steps only collect answers; the third creates the space. From then on the address names the
 // space and the step, so the guide goes on after a reload, and going back changes that space.
 
-import { ask } from "../../../lib/api.js";
+import { apiRequest } from "../../../lib/api.js";
 import { mayLeave } from "../../../lib/dialog.js";
 import { el, icon } from "../../../lib/dom.js";
 import { hash, note } from "../../../lib/route.js";
 import { Dismissed } from "../../../lib/session.js";
 import { busy } from "../../../lib/ui.js";
 import { guard, guardFields } from "../../../lib/unsaved.js";
-import { button, fill, href, load, readSpace, seatsText, t, told, unfold } from "../common.js";
+import { button, errorMessage, fill, href, load, readSpace, seatsText, t, unfold } from "../common.js";
 import { draftOf, newDraft } from "../space_fields.js";
 import { checklistCard, readProgress } from "./checklist.js";
 import { STEPS } from "./steps.js";
@@ -63,7 +63,7 @@ function stepCard(guide, at, step, move) {
         if (await step.save()) await move(1);
       } catch (problem) {
         if (problem instanceof Dismissed) return;
-        bad.textContent = told(problem);
+        bad.textContent = errorMessage(problem);
         bad.hidden = false;
       }
     });
@@ -137,7 +137,7 @@ export default {
       });
     };
     load(body, async () => {
-      guide.setup = (await ask("GET", "/api/v1/admin/setup")).body;
+      guide.setup = (await apiRequest("GET", "/api/v1/admin/setup")).body;
       if (!space) return draw(0);
       guide.held = { id: space };
       return draw(asked === FINISHED ? NAMES.length : Math.max(0, NAMES.indexOf(asked)));

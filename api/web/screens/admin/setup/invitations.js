@@ -1,6 +1,6 @@
 // The last step of the first-run guide: links that invite members and front desk staff.
 
-import { ask } from "../../../lib/api.js";
+import { apiRequest } from "../../../lib/api.js";
 import { el, icon } from "../../../lib/dom.js";
 import { apiLanguage } from "../../../lib/i18n.js";
 import { button, copyField, fill, t } from "../common.js";
@@ -15,7 +15,7 @@ function invitation(links, kind, drawing, terms) {
   const title = t(`setup.invite.${kind}`);
   const create = async () => {
     const body = { ...terms, expires_in_days: DAYS_VALID, language: apiLanguage() };
-    links[kind].push((await ask("POST", "/api/v1/admin/invitations", { body })).body.url);
+    links[kind].push((await apiRequest("POST", "/api/v1/admin/invitations", { body })).body.url);
     draw();
     [...place.querySelectorAll("input")].at(-1)?.focus();
   };

@@ -4,7 +4,7 @@
 //   keep()  notes the answers, unchecked  save()   stores them; resolves with something true to go on
 //   close() releases what it holds
 
-import { ask } from "../../../lib/api.js";
+import { apiRequest } from "../../../lib/api.js";
 import { el, find } from "../../../lib/dom.js";
 import { change, changedOf, field, readSpace, t } from "../common.js";
 import { limitFields } from "../limits.js";
@@ -32,11 +32,11 @@ const answers = (makeFields) => (guide) => {
 /** Delete the placeholder, or retire it if somebody has booked there. */
 async function removePlaceholder({ setup }) {
   if (!setup.placeholder_space_id) return true;
-  const { placeholder_space_id: id } = (await ask("GET", "/api/v1/admin/setup")).body;
+  const { placeholder_space_id: id } = (await apiRequest("GET", "/api/v1/admin/setup")).body;
   const held = id && (await readSpace(id));
-  if (held?.deletable) await ask("DELETE", `/api/v1/admin/spaces/${id}`, { etag: held.etag });
+  if (held?.deletable) await apiRequest("DELETE", `/api/v1/admin/spaces/${id}`, { etag: held.etag });
   else if (held) {
-    const wish = { body: { retired: true }, title: t("task.example"), says: t("setup.exampleBooked") };
+    const wish = { body: { retired: true }, title: t("task.example"), description: t("setup.exampleBooked") };
     if (!(await change(held, wish))) return false;
   }
   setup.placeholder_space_id = null;
@@ -119,7 +119,7 @@ function registrationFields(settings, chosen, hasMail) {
 
 async function rules(guide) {
   const { held, setup } = guide;
-  const settings = (await ask("GET", SETTINGS)).body;
+  const settings = (await apiRequest("GET", SETTINGS)).body;
   // What is suggested is only for a space that has no limits, and a cluster that has no members yet.
   const isFirst = !guide.hasRules && !Object.values(held.space.policy).some(Boolean);
   const isUndecided = isFirst && !setup.has_members && settings.registration === "open";
@@ -142,7 +142,8 @@ async function rules(guide) {
     ],
     async save() {
       const body = changedOf(settings, who.read());
-      if (Object.keys(body).length) Object.assign(settings, (await ask("PATCH", SETTINGS, { body })).body);
+      if (Object.keys(body).length)
+        Object.assign(settings, (await apiRequest("PATCH", SETTINGS, { body })).body);
       guide.hasRules = true;
       const policy = limits.read();
       const ofRooms = guide.limitsRooms && { room_policy: { horizon_days: policy.horizon_days } };

@@ -10,30 +10,30 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.disk_reserves import WORD_SECONDS, Reserves
 from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage import disk_space as room_module
-from deskraft.node.storage.disk_space import LAST_SEGMENTS, Measured, Room
+from deskraft.node.storage.disk_space import LAST_SEGMENTS, DiskSpace, Measured
 from deskraft.node.storage.snapshot_files import snapshot_name
 from deskraft.statemachine.booking.bookings.model import CancelBooking
-from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
-from scripts.tools.simulator.disk import ROOMY_BYTES, SimDisk
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
+from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
 
 __all__ = ["real_clock_afterwards"]
 
 MIB = 1 << 20
 
 
-def make_room(alarms: list[str]) -> Room:
-    return Room(SimDisk(random.Random(1)), MIB, lambda: 0.0, alarms.append)
+def make_disk_space(alarms: list[str]) -> DiskSpace:
+    return DiskSpace(SimDisk(random.Random(1)), MIB, lambda: 0.0, alarms.append)
 
 
 def test_the_reserve_is_lost_and_had_again_without_going_to_and_fro() -> None:
     """Two snapshots as large as the next may be, and twelve segments; it is had again a quarter above that."""
     alarms: list[str] = []
-    room = make_room(alarms)
+    disk_space = make_disk_space(alarms)
     low = []
     for free_mib in (100, 37, 36, 40, 37, 46, 47, 37):
-        room.note(Measured(free_mib * MIB, 10 * MIB))
-        low.append(room.low)
-    assert room.reserve_bytes == 37 * MIB
+        disk_space.note(Measured(free_mib * MIB, 10 * MIB))
+        low.append(disk_space.low)
+    assert disk_space.reserve_bytes == 37 * MIB
     assert low == [False, False, True, True, True, True, False, False]
     assert len(alarms) == 1
     assert alarms[0].startswith("the disk has 36 MiB left, less than the reserve of 37: free some space")
@@ -54,16 +54,16 @@ def test_the_reserve_is_lost_and_had_again_without_going_to_and_fro() -> None:
 def test_a_quorum_of_voters_needs_its_reserve(words: dict[str, bool], suffice: bool) -> None:
     reserves = Reserves()
     for member_id, low in words.items():
-        reserves.said(member_id, low, 10.0)
+        reserves.record(member_id, low, 10.0)
     assert reserves.suffice(("n1", "n2", "n3"), 10.0) == suffice
 
 
 def test_who_is_away_for_long_has_no_reserve() -> None:
     reserves = Reserves()
-    reserves.said("n3", False, 0.0)
+    reserves.record("n3", False, 0.0)
     for now, suffice in ((WORD_SECONDS - 1, True), (WORD_SECONDS, False)):
-        reserves.said("n1", True, now)
-        reserves.said("n2", False, now)
+        reserves.record("n1", True, now)
+        reserves.record("n2", False, now)
         assert reserves.suffice(("n1", "n2", "n3"), now) == suffice
 
 
@@ -75,16 +75,18 @@ class Desks(Table):
         assert self.run(10.0, until=lambda: bool(self.leaders))
         (self.first,) = self.leaders.values()
         self.others = [node_id for node_id in self.ids if node_id != self.first]
-        self.nodes[self.first].execute(1, BIRTH)
+        self.nodes[self.first].execute(1, BOOTSTRAP_COMMAND)
         self.run(1.0)
 
     def fill(self, *node_ids: str) -> None:
         """These have less than their reserve, the others have it; everybody hears of it."""
         for node_id, node in self.nodes.items():
             assert node.pipeline is not None
-            room = node.pipeline.room
-            node.disk.free_for_now_bytes = room.reserve_bytes - 1 if node_id in node_ids else ROOMY_BYTES
-            room.note(room.measure())
+            disk_space = node.pipeline.disk_space
+            node.disk.free_for_now_bytes = (
+                disk_space.reserve_bytes - 1 if node_id in node_ids else LARGE_DISK_BYTES
+            )
+            disk_space.note(disk_space.measure())
         self.run(0.5)
 
 
@@ -140,14 +142,14 @@ def test_a_snapshot_that_does_not_fit_is_not_fetched() -> None:
     """It is said, and fetched when it is offered again and fits; when the room goes meanwhile, it is given up."""
     alarms: list[str] = []
     sent: list[m.Message] = []
-    disk, room = SimDisk(random.Random(1)), make_room(alarms)
-    fetcher = SnapshotFetcher(disk, lambda _, message: sent.append(message), room)
+    disk, disk_space = SimDisk(random.Random(1)), make_disk_space(alarms)
+    fetcher = SnapshotFetcher(disk, lambda _, message: sent.append(message), disk_space)
     core = Desks().core("n1")
     name, size = snapshot_name(1_000), 10 * MIB
     offer = m.SnapshotOffer(core.guard.term, name, 1_000, size)
 
     def offered_with(free_bytes: int) -> None:
-        room.note(Measured(free_bytes, 0))
+        disk_space.note(Measured(free_bytes, 0))
         fetcher.on_offer(core, "n2", offer)
 
     offered_with(size + LAST_SEGMENTS * MIB - 1)
@@ -158,7 +160,7 @@ def test_a_snapshot_that_does_not_fit_is_not_fetched() -> None:
     assert sent == [m.SnapshotWant(name, 0)]
     fetcher.on_chunk("n2", m.SnapshotChunk(name, 0, b"x" * MIB))
     assert sent[1:] == [m.SnapshotWant(name, MIB)]
-    room.note(Measured(size, 0))
+    disk_space.note(Measured(size, 0))
     fetcher.on_chunk("n2", m.SnapshotChunk(name, MIB, b"x" * MIB))
     assert len(sent) == 2
     assert not disk.names()

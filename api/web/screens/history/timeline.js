@@ -4,22 +4,22 @@
 // member computes the digest for itself, so one that had lost or changed anything would show another. The
 // page asks all of them and compares.
 
-import { ask, origins, Problem } from "../../lib/api.js";
+import { apiRequest, origins, Problem } from "../../lib/api.js";
 import { chip, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
-import { say } from "../../lib/i18n.js";
+import { translate } from "../../lib/i18n.js";
 import { nameOf, seesCluster, user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dayName, hoursName, momentName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 
 /** Fill `box` with the story of a booking. */
-export async function storyOf(booking, box) {
+export async function showTimeline(booking, box) {
   clear(box).append(placeholder(2));
   try {
     const [{ body }, people] = await Promise.all([
-      ask("GET", `/api/v1/bookings/${encodeURIComponent(booking.id)}/history`),
-      ask("GET", "/api/v1/me/deputies"),
+      apiRequest("GET", `/api/v1/bookings/${encodeURIComponent(booking.id)}/history`),
+      apiRequest("GET", "/api/v1/me/deputies"),
     ]);
     const names = new Map(people.body.deputies.map((each) => [each.id, nameOf(each)]));
     clear(box).append(
@@ -31,7 +31,7 @@ export async function storyOf(booking, box) {
       seesCluster() ? receipt(booking, body.items) : "",
     );
   } catch (problem) {
-    clear(box).append(trouble(problem, () => storyOf(booking, box)));
+    clear(box).append(trouble(problem, () => showTimeline(booking, box)));
   }
 }
 
@@ -49,16 +49,16 @@ function line(step, before, names) {
   return el(
     "li",
     {},
-    el("strong", { text: say(`history.did.${kind}`) }),
+    el("strong", { text: translate(`history.did.${kind}`) }),
     el("span", { class: "quiet", text: `${momentName(step.at)} · ${author(step, names)}` }),
     where && el("span", { text: where }),
-    step.reason && el("span", { text: say("history.because", { reason: step.reason }) }),
+    step.reason && el("span", { text: translate("history.because", { reason: step.reason }) }),
   );
 }
 
 function author({ by_user_id: by }, names) {
-  if (!by) return say("history.byTime");
-  return by === user()?.id ? say("history.byYou") : names.get(by) || say("history.byAdmin");
+  if (!by) return translate("history.byTime");
+  return by === user()?.id ? translate("history.byYou") : names.get(by) || translate("history.byAdmin");
 }
 
 /** The newest change of which the log's place is known. */
@@ -69,7 +69,7 @@ function receipt(booking, steps) {
   const check = el("button", {
     type: "button",
     class: "no-print",
-    text: say("history.check"),
+    text: translate("history.check"),
     on: {
       click: () =>
         busy(check, async () => {
@@ -80,15 +80,15 @@ function receipt(booking, steps) {
   return el(
     "div",
     { class: "receipt" },
-    el("p", {}, el("strong", { text: say("history.receipt") })),
-    el("p", { class: "quiet", text: say("history.receiptHint") }),
+    el("p", {}, el("strong", { text: translate("history.receipt") })),
+    el("p", { class: "quiet", text: translate("history.receiptHint") }),
     el(
       "p",
       {},
-      `${say("history.entry")} `,
+      `${translate("history.entry")} `,
       el("code", { text: place }),
       " · ",
-      `${say("history.number")} `,
+      `${translate("history.number")} `,
       el("code", { text: booking.id }),
     ),
     check,
@@ -99,11 +99,14 @@ function receipt(booking, steps) {
 /** What each member says the digest at an index is. */
 async function verdict(index) {
   const all = origins();
-  const told = await Promise.all(
+  const entries = await Promise.all(
     all.map(async (base) => {
       try {
         return (
-          await ask("GET", `/api/v1/cluster/receipts/${index}`, { members: () => [base], signed: false })
+          await apiRequest("GET", `/api/v1/cluster/receipts/${index}`, {
+            members: () => [base],
+            signed: false,
+          })
         ).body;
       } catch (problem) {
         if (!(problem instanceof Problem)) throw problem;
@@ -111,12 +114,12 @@ async function verdict(index) {
       }
     }),
   );
-  const digests = told.filter((each) => each.digest);
+  const digests = entries.filter((each) => each.digest);
   if (!digests.length)
     return el("p", {
       class: "problem",
-      text: say(
-        told.some((each) => each.problem?.status === 410) ? "history.forgotten" : "history.nobodyTells",
+      text: translate(
+        entries.some((each) => each.problem?.status === 410) ? "history.forgotten" : "history.nobodyTells",
       ),
     });
   const same = new Set(digests.map((each) => each.digest)).size === 1;
@@ -129,7 +132,7 @@ async function verdict(index) {
       chip(
         same ? "good" : "bad",
         same ? "✓" : "!",
-        say(same ? "history.same" : "history.differs", { count: digests.length, all: all.length }),
+        translate(same ? "history.same" : "history.differs", { count: digests.length, all: all.length }),
       ),
     ),
     el(

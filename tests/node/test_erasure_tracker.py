@@ -15,8 +15,8 @@ from deskraft.node.raft import core as core_module
 from deskraft.node.raft import erased_entries
 from deskraft.node.raft.erased_entries import SETTLED_MS, settled_ms
 from deskraft.node.raft.log import RaftLog
-from deskraft.node.storage import erasure as forgetting
-from deskraft.node.storage.erasure import FORGET_AFTER_MS, Forgetting
+from deskraft.node.storage import erasure
+from deskraft.node.storage.erasure import PURGE_AFTER_MS, ErasureTracker
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import EraseAccount
@@ -58,8 +58,8 @@ async def trio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
     """Members that forget within a second, for whom half an hour is long."""
     for module in (erased_entries, core_module):
         monkeypatch.setattr(module, "SETTLED_MS", 50)
-    monkeypatch.setattr(forgetting, "FORGET_AFTER_MS", 200)
-    monkeypatch.setattr(forgetting, "FORGOTTEN_WITHIN_MS", 400)
+    monkeypatch.setattr(erasure, "PURGE_AFTER_MS", 200)
+    monkeypatch.setattr(erasure, "FORGOTTEN_WITHIN_MS", 400)
     trio = Trio(tmp_path)
     yield trio
     await trio.stop()
@@ -80,7 +80,7 @@ async def test_nothing_of_an_erased_person_is_left_in_any_file(trio: Trio) -> No
         assert outcome.ok
 
     await trio.start()
-    await trio.born()
+    await trio.bootstrapped()
     await she(RegisterUser("u-17", "Walburga", "walburga", "argon2-of-her"), session_id="")
     await she(OpenSession("s-wal", "u-17", "argon2-of-her", "", 10**10), session_id="")
     await she(SetNotifications("wally@example.org", "ru", (), 0))
@@ -112,7 +112,7 @@ async def test_nothing_of_an_erased_person_is_left_in_any_file(trio: Trio) -> No
 def test_a_log_at_rest_goes_on_until_a_snapshot_can_do_without_the_erasure() -> None:
     """A snapshot ends with two entries. When nobody asks for anything, the leader makes those, once, and then nothing more."""
     table = Table()
-    leader = table.born("n1")
+    leader = table.bootstrapped("n1")
     execute(table, leader, 2, RegisterUser("ann", "ann", "ann", "hash-ann"))
     execute(table, leader, 3, OpenSession("s-ann", "ann", "hash-ann", "", 10**10))
     execute(table, leader, 4, EraseAccount("hash-ann"), "ann")
@@ -133,7 +133,7 @@ def test_many_erasures_are_forgotten_together() -> None:
     state = State()
     now_ms = EPOCH_MS
     written = 0
-    kept = Forgetting(disk)
+    kept = ErasureTracker(disk)
     for _ in range(24 * 60):
         now_ms += 60_000
         state.accounts.erased_at_ms.append(now_ms)
@@ -150,6 +150,6 @@ def test_many_erasures_are_forgotten_together() -> None:
             written += 1
             kept.forgotten(settled_ms(journal, state, 3))
             assert not kept.is_due(core)
-            assert Forgetting(disk).through_ms == kept.through_ms == now_ms - SETTLED_MS
+            assert ErasureTracker(disk).through_ms == kept.through_ms == now_ms - SETTLED_MS
         assert not kept.is_overdue(core)
-    assert 40 < written <= 24 * 3_600_000 // (FORGET_AFTER_MS - SETTLED_MS)
+    assert 40 < written <= 24 * 3_600_000 // (PURGE_AFTER_MS - SETTLED_MS)

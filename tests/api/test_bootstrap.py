@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from deskraft.api.auth.password_hashing import PasswordHasher, Source
 from deskraft.api.cluster.health import SETUP_MS
-from deskraft.api.server.bootstrap import give_birth, password_mistake
+from deskraft.api.server.bootstrap import bootstrap_cluster, password_error
 from deskraft.node.replica import UnavailableError
 from tests.api.conftest import BOOTSTRAP, CHEAP, Node
 from tests.api.fake_replica import FakeReplica
@@ -17,7 +17,7 @@ async def test_the_cluster_is_born_once_with_an_administrator_and_its_spaces(rep
     hasher = PasswordHasher(CHEAP)
     try:
         for _ in range(2):
-            await give_birth(replica, BOOTSTRAP, hasher, "correct horse battery")
+            await bootstrap_cluster(replica, BOOTSTRAP, hasher, "correct horse battery")
         admin = replica.state.user_by_login_key("admin")
         assert admin is not None
         assert (admin.role, len(replica.commands)) == ("admin", 1)
@@ -32,23 +32,25 @@ async def test_the_cluster_is_born_once_with_an_administrator_and_its_spaces(rep
 async def test_birth_waits_for_a_leader(replica: FakeReplica) -> None:
     replica.failure = UnavailableError("no leader")
     hasher = PasswordHasher(CHEAP)
-    birth = asyncio.create_task(give_birth(replica, BOOTSTRAP, hasher, "correct horse battery"))
+    bootstrap_task = asyncio.create_task(
+        bootstrap_cluster(replica, BOOTSTRAP, hasher, "correct horse battery")
+    )
     await asyncio.sleep(0.1)
-    assert not replica.state.born
+    assert not replica.state.bootstrapped
     replica.failure = None
-    await asyncio.wait_for(birth, 5)
+    await asyncio.wait_for(bootstrap_task, 5)
     hasher.close()
-    assert replica.state.born
+    assert replica.state.bootstrapped
 
 
 def test_a_password_that_cannot_be_is_one_line_that_names_the_variable() -> None:
-    assert password_mistake(BOOTSTRAP, "correct horse battery") == ""
+    assert password_error(BOOTSTRAP, "correct horse battery") == ""
     for password in ("short", "password", "adminadmin" * 20):
-        mistake = password_mistake(BOOTSTRAP, password)
-        assert mistake.startswith("DESKRAFT_ADMIN_PASSWORD, admin: ")
-        assert "\n" not in mistake
+        error = password_error(BOOTSTRAP, password)
+        assert error.startswith("DESKRAFT_ADMIN_PASSWORD, admin: ")
+        assert "\n" not in error
     short = replace(BOOTSTRAP, admin_login="ab")
-    assert "3 to 64" in password_mistake(short, "correct horse battery")
+    assert "3 to 64" in password_error(short, "correct horse battery")
 
 
 async def test_a_new_cluster_is_not_ready_before_its_version_has_risen(node: Node) -> None:

@@ -1,10 +1,10 @@
-"""The judge in clusters of one: what it holds for committed, where the library counts an entry before any disk has it; and who is forgotten."""
+"""The checker in clusters of one: what it holds for committed, where the library counts an entry before any disk has it; and who is forgotten."""
 
 from __future__ import annotations
 
 import pytest
 
-from deskraft.node.storage.erasure import Forgetting
+from deskraft.node.storage.erasure import ErasureTracker
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.settings import Settings
@@ -51,7 +51,7 @@ def test_a_single_voter_must_keep_what_its_disk_had() -> None:
     node.crash()
     node.disk.restore(earlier)
     node.boot()
-    world.judge.answered = lambda *_: None  # type: ignore[method-assign]  # the clients would notice first
+    world.checker.answered = lambda *_: None  # type: ignore[method-assign]  # the clients would notice first
     with pytest.raises(ViolationError, match="holds another committed entry"):
         world.timeline.run_until(2 * BUSY_SECONDS)
 
@@ -61,7 +61,7 @@ def test_a_disk_that_remembers_who_was_erased_is_found_out(monkeypatch: pytest.M
     settings = Settings(
         members=1,
         faults=(),
-        forgets_soon=True,
+        short_retention=True,
         product_every_seconds=0.1,
         operation_every_seconds=1.0,
         fault_seconds=5.0,
@@ -73,7 +73,7 @@ def test_a_disk_that_remembers_who_was_erased_is_found_out(monkeypatch: pytest.M
         core = world.nodes["n1"].core
         assert core is not None
         if core.state.accounts.erased_at_ms:
-            monkeypatch.setattr(Forgetting, "is_due", lambda *_: False)
+            monkeypatch.setattr(ErasureTracker, "is_due", lambda *_: False)
             with pytest.raises(ViolationError, match="remembers who was erased"):
                 World(seed, settings).run()
             return

@@ -9,8 +9,8 @@ import pytest
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import Change, Introduction, encode_entry, pinned
-from scripts.tools.members.harness import BIRTH, Table, real_clock_afterwards, register
-from scripts.tools.planted_defects.worlds import forget_commit_index
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
+from scripts.tools.planted_defects.worlds import lose_commit_index
 
 __all__ = ["real_clock_afterwards"]
 
@@ -42,7 +42,7 @@ def test_two_wiped_members_do_not_replace_what_a_restarted_one_has(seed: int) ->
     """The third has applied nothing yet when it is asked what it knows; its log says it all the same."""
     table = Table(3, seed)
     table.maintains_links = True
-    table.born("n1")
+    table.bootstrapped("n1")
     assert table.execute("n1", 2, register("ann")).ok
     lose(table, "n2", "n3")
     before = disk_of(table, "n1").entries
@@ -66,7 +66,7 @@ def test_one_wiped_member_begins_nothing_with_one_that_had_nothing_yet(seed: int
     assert leader is not None
     if leader.node_id == "n3":
         return  # nothing was kept from anybody
-    assert table.execute(leader.node_id, 1, BIRTH).ok
+    assert table.execute(leader.node_id, 1, BOOTSTRAP_COMMAND).ok
     assert table.execute(leader.node_id, 2, register("ann")).ok
     lose(table, leader.node_id)
     everybody_starts(table)
@@ -88,7 +88,7 @@ def test_an_uncommitted_founding_entry_holds_up_no_birth(seed: int) -> None:
     leader.guard.engine.tick()
     table.nodes[leader.node_id].drain()
     lose(table)
-    assert disk_of(table, leader.node_id).membership.configuration.founded
+    assert disk_of(table, leader.node_id).membership.configuration.has_cluster_id
     assert [disk_of(table, id_).last_index for id_ in table.followers(leader)] == [1, 1]
     everybody_starts(table)
     table.crash(random.Random(seed).choice(table.ids))
@@ -106,8 +106,8 @@ def test_an_empty_disk_acknowledges_nothing_that_was_not_founded_without_it() ->
     entries = [(b"\x01", 2, 9)]
     core.receive("n1", m.AppendEntries(9, 1, 1, 1, 0, entries))
     assert core.journal.last_index == 1
-    founded = m.Heartbeat(9, True, 0, 3, 0, b"", founding="f" * 32)
-    core.receive("n1", founded)
+    bootstrapped = m.Heartbeat(9, True, 0, 3, 0, b"", founding="f" * 32)
+    core.receive("n1", bootstrapped)
     core.receive("n1", m.AppendEntries(9, 2, 1, 1, 0, entries))
     assert core.journal.last_index == 2
 
@@ -116,7 +116,7 @@ def test_members_that_joined_later_tell_those_of_cluster_yml() -> None:
     """All disks that cluster.yml names are lost: who joined them has the data and is not in the file."""
     table = Table(3)
     table.maintains_links = True
-    table.born("n1")
+    table.bootstrapped("n1")
     assert table.change("n1", Change("add", "n4", "n4:7000", "n4:8000")).code == ""
     table.join("n4", "n1", wants_vote=False)
     assert table.run(5.0, table.agreed)
@@ -136,7 +136,7 @@ def test_members_that_joined_later_tell_those_of_cluster_yml() -> None:
 def lived(table: Table) -> RaftLog:
     """What a follower's disk says after a few requests."""
     table.maintains_links = True
-    table.born("n1")
+    table.bootstrapped("n1")
     for number in range(2, 8):
         assert table.execute("n1", number, register(f"user{number}")).ok
     return disk_of(table, "n2")
@@ -146,7 +146,7 @@ def lived(table: Table) -> RaftLog:
 def test_a_restarted_member_knows_what_is_committed(guarded: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     """It applies that at once, and stops when a leader wants to replace it, as it would have before."""
     if not guarded:
-        forget_commit_index(monkeypatch)
+        lose_commit_index(monkeypatch)
     table = Table(3)
     journal = lived(table)
     assert not guarded or journal.last_index - 1 <= journal.commit_index <= journal.last_index

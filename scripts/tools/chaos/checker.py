@@ -115,7 +115,7 @@ async def keys_again(
     return wrong, asked
 
 
-async def judge_archive(
+async def check_archive(
     cluster: ProcessCluster, limits: Mapping[str, int]
 ) -> tuple[list[str], dict[str, int]]:
     """End the members and verify their files offline. What is wrong, and how many bookings there are."""
@@ -136,7 +136,7 @@ async def last_lists(cluster: ProcessCluster, storm: Storm, session: aiohttp.Cli
     held: dict[str, Counter[tuple[str, int]]] = {node.id: Counter() for node in cluster}
     urls = {node.id: node.url for node in cluster}
 
-    async def ask(user_id: str, login: str) -> None:
+    async def request(user_id: str, login: str) -> None:
         person = Auditor(storm, session, urls, user_id)
         if not await person.come(login):
             wrong.append(f"{login} cannot log in any more")
@@ -150,7 +150,7 @@ async def last_lists(cluster: ProcessCluster, storm: Storm, session: aiohttp.Cli
 
     waiting = sorted(diary.passwords.items())
     for batch in _batches(waiting):
-        await asyncio.gather(*(ask(user_id, login) for user_id, login in batch))
+        await asyncio.gather(*(request(user_id, login) for user_id, login in batch))
     for node_id, seats in held.items():
         wrong += [
             f"{node_id}: {seat} is doubled at cell {start}" for (seat, start), n in seats.items() if n > 1
@@ -174,12 +174,12 @@ class Auditor(RawPerson):
     async def come(self, login: str) -> bool:
         """Log in."""
         for _ in range(20):
-            said = await self._ask(
+            response = await self._request(
                 "log in", self.rng.choice(sorted(self._urls)), "POST", "/api/v1/auth/login",
                 {"login": login, "password": PASSWORD}, None,
             )  # fmt: skip
-            if said is not None and said.status == 200:
-                self._token = said.body["access_token"]
+            if response is not None and response.status == 200:
+                self._token = response.body["access_token"]
                 return True
             await asyncio.sleep(0.5)
         return False
@@ -199,29 +199,29 @@ class Auditor(RawPerson):
 
     async def again(self, node: str, path: str, body: dict[str, object], key: str) -> str:
         """The status that a key is answered with now."""
-        said = await self._ask("again", node, "POST", path, body, key)
+        response = await self._request("again", node, "POST", path, body, key)
         return (
             "no answer"
-            if said is None
-            else str(said.status)
-            if said.status < 500
-            else f"{said.status} {said.body}"
+            if response is None
+            else str(response.status)
+            if response.status < 500
+            else f"{response.status} {response.body}"
         )
 
 
-def judge_history(operations: Sequence[Operation]) -> Verdict:
+def check_client_history(operations: Sequence[Operation]) -> Verdict:
     """Of what clients saw alone."""
     verdict = Verdict()
     report = check_history(operations)
     if not report.ok:
-        verdict.violations.append(report.story)
+        verdict.violations.append(report.explanation)
     complaints = check_sessions(operations)
     verdict.violations += complaints[:20]
     verdict.checked = {"operations": len(operations), "parts": len(report.verdicts), "steps": report.steps}
     return verdict
 
 
-async def judge_members(
+async def check_members(
     cluster: ProcessCluster, before: dict[str, Footing]
 ) -> tuple[list[str], dict[str, list[int]]]:
     """Logs, ends, descriptors and memory. What is wrong; and the MiB that each held before, after, and begun anew.
@@ -382,7 +382,7 @@ def in_quiet(calls: Sequence[Call], struck: Sequence[Struck]) -> Served:
 
 
 def fast_enough(quiet: Served) -> bool:
-    """Whether latency can be judged: a machine that needs half of the target without any fault proves nothing."""
+    """Whether latency can be checked: a machine that needs half of the target without any fault proves nothing."""
     return quiet.asked > 0 and quiet.p99_ms <= P99_TARGET_MS / 2
 
 

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 
 from deskraft.node.raft.log import operations
 from deskraft.node.raft.membership import ENTRY_PREFIX, Configuration, decode_entry
-from deskraft.node.storage import erasure as forgetting
-from deskraft.node.storage import snapshot_files
+from deskraft.node.storage import erasure, snapshot_files
 from deskraft.node.storage.wal import scan_journal
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.protocol import decode_batch
@@ -27,7 +26,7 @@ if TYPE_CHECKING:
 MAX_AHEAD_MS = 1_000
 
 
-class Judge:
+class Checker:
     """Remembers what has been seen of a run, and raises ViolationError when something contradicts it."""
 
     def __init__(self, world: World) -> None:
@@ -104,8 +103,8 @@ class Judge:
         for index in range(max(start + 1, journal.first_index), commit + 1):
             entry = journal.entry_at(index)
             if self._committed.setdefault(index, (entry[0], entry[2])) != (entry[0], entry[2]):
-                founding = node.core.applied_membership.configuration.founding
-                if self.configuration is not None and self.configuration.founding not in ("", founding):
+                cluster_id = node.core.applied_membership.configuration.founding
+                if self.configuration is not None and self.configuration.founding not in ("", cluster_id):
                     raise ViolationError(
                         f"{node.node_id} belongs to an empty cluster beside data, with another committed entry {index}"
                     )
@@ -192,8 +191,8 @@ class Judge:
             ):
                 raise ViolationError(f"{id_} keeps {names}, though nobody fetches any")
             if node.core is not None:
-                self._world.archives.judge(node)
-            if self._world.settings.forgets_soon and node.core is not None:
+                self._world.archives.check(node)
+            if self._world.settings.short_retention and node.core is not None:
                 self._has_forgotten(node, node.core.state)
         if {core.journal.membership for core in cores} != {cores[0].applied_membership}:
             raise ViolationError("members disagree about who they are")
@@ -212,7 +211,7 @@ class Judge:
         """Nothing that was said until somebody was erased is on the disk when the time for that is over, in whatever file."""
         now_ms = EPOCH_MS + int(self._world.now * 1000)
         overdue = [
-            at_ms for at_ms in state.accounts.erased_at_ms if at_ms + forgetting.FORGOTTEN_WITHIN_MS < now_ms
+            at_ms for at_ms in state.accounts.erased_at_ms if at_ms + erasure.FORGOTTEN_WITHIN_MS < now_ms
         ]
         if not overdue:
             return

@@ -12,7 +12,7 @@ import pytest
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.services import Services
 from deskraft.api.auth.tokens import AccessTokens
-from deskraft.api.core.content import Content, KeptAnswers
+from deskraft.api.core.content import Content, ResponseCache
 from deskraft.api.core.serializers import BookingTexts
 from deskraft.api.spaces.spaces.availability import DayPage, DayPages
 from deskraft.statemachine.store import last_changes
@@ -20,7 +20,7 @@ from deskraft.statemachine.store.last_changes import LastChanges
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import CONFIG, SECRET, Node
 from tests.api.test_admin_spaces import DAY, HQ
-from tests.api.test_groups import FOUNDERS, GROUPS
+from tests.api.test_groups import GROUPS, INITIAL_MEMBERS
 
 BOOKINGS = "/api/v1/bookings"
 SEATS = ("A1", "A2", "A3", "B1")
@@ -44,9 +44,9 @@ def services_of(node: Node) -> Services:
 class Walk:
     """Anything that may happen to what people look at, one thing at a time."""
 
-    def __init__(self, node: Node, chance: random.Random) -> None:
+    def __init__(self, node: Node, rng: random.Random) -> None:
         self.node = node
-        self.chance = chance
+        self.rng = rng
         self.bookings: list[tuple[str, str]] = []  # and whose
         self.done: Counter[str] = Counter()  # what was not refused
 
@@ -62,13 +62,13 @@ class Walk:
         )
 
     async def step(self) -> None:
-        chance, node = self.chance, self.node
-        booking_id, login = chance.choice(self.bookings or [("none", "alice")])
+        rng, node = self.rng, self.node
+        booking_id, login = rng.choice(self.bookings or [("none", "alice")])
         booking, who, admin = f"{BOOKINGS}/{booking_id}", await self.token(login), await self.node.admin()
-        what = chance.choice((*KINDS, "book", "book"))
+        what = rng.choice((*KINDS, "book", "book"))
         match what:
             case "book":
-                login = chance.choice(PEOPLE)
+                login = rng.choice(PEOPLE)
                 answer = await node.post(BOOKINGS, self._place(), await self.token(login))
                 if answer.status == 201:
                     self.bookings.append(((await answer.json())["id"], login))
@@ -79,74 +79,74 @@ class Walk:
                     booking + "/move", {name: self._place()[name] for name in ("seat_id", "starts_at")}, who
                 )
             case "note":
-                answer = await node.post(booking + "/note", {"subject": chance.choice("abc")}, who)
+                answer = await node.post(booking + "/note", {"subject": rng.choice("abc")}, who)
             case "outage":
-                hour = chance.randrange(8, 20)
+                hour = rng.randrange(8, 20)
                 outage = {
                     "starts_at": f"{DAY}T{hour:02}:00:00+03:00",
                     "ends_at": f"{DAY}T{hour + 2:02}:00:00+03:00",
                 }
-                answer = await self._seat({"outages": [outage] if chance.random() < 0.7 else []}, admin)
+                answer = await self._seat({"outages": [outage] if rng.random() < 0.7 else []}, admin)
             case "zone":
                 answer = await self._seat(
-                    {"zone": chance.choice(("attic", None)), "label": chance.choice("XYZ")}, admin
+                    {"zone": rng.choice(("attic", None)), "label": rng.choice("XYZ")}, admin
                 )
             case "rules":
                 rules = {
                     "zone": "attic",
                     "groups": ["founders"],
-                    "hidden": chance.random() < 0.5,
-                    "release_minutes": chance.choice((0, 600)),
+                    "hidden": rng.random() < 0.5,
+                    "release_minutes": rng.choice((0, 600)),
                 }
-                answer = await node.patch(HQ, {"zone_rules": [rules] if chance.random() < 0.7 else []}, admin)
+                answer = await node.patch(HQ, {"zone_rules": [rules] if rng.random() < 0.7 else []}, admin)
             case "group":
                 user = node.replica.state.user_by_login_key("alice")
                 assert user is not None
                 answer = await node.post(
-                    f"{GROUPS}/founders/members", {chance.choice(("add", "remove")): [user.id]}, admin
+                    f"{GROUPS}/founders/members", {rng.choice(("add", "remove")): [user.id]}, admin
                 )
             case "name":
-                answer = await node.patch(f"{GROUPS}/founders", {"name": chance.choice("PQR")}, admin)
+                answer = await node.patch(f"{GROUPS}/founders", {"name": rng.choice("PQR")}, admin)
             case _:
-                node.replica.advance(chance.randrange(100 * 60))
+                node.replica.advance(rng.randrange(100 * 60))
                 self.done[what] += 1
                 return
         self.done[what] += answer.status < 300
 
     def _place(self) -> dict[str, Any]:
-        chance = self.chance
-        if chance.random() < 0.3:  # around the clock, and so on two days of UTC
-            space, seat, offset, hour = "york", "Y1", "-05:00", chance.randrange(24)
+        rng = self.rng
+        if rng.random() < 0.3:  # around the clock, and so on two days of UTC
+            space, seat, offset, hour = "york", "Y1", "-05:00", rng.randrange(24)
         else:
-            space, seat, offset, hour = "hq", chance.choice(SEATS), "+03:00", chance.randrange(8, 21)
-        begins = f"{chance.choice((DAY, NEXT_DAY))}T{hour:02}:00:00{offset}"
-        return {"space_id": space, "seat_id": seat, "starts_at": begins, "slots": chance.choice((1, 1, 2))}
+            space, seat, offset, hour = "hq", rng.choice(SEATS), "+03:00", rng.randrange(8, 21)
+        begins = f"{rng.choice((DAY, NEXT_DAY))}T{hour:02}:00:00{offset}"
+        return {"space_id": space, "seat_id": seat, "starts_at": begins, "slots": rng.choice((1, 1, 2))}
 
     async def _seat(self, change: dict[str, Any], admin: str) -> Any:
-        return await self.node.patch(f"{HQ}/seats/{self.chance.choice(SEATS)}", change, admin)
+        return await self.node.patch(f"{HQ}/seats/{self.rng.choice(SEATS)}", change, admin)
 
 
 @pytest.mark.parametrize("names_kept", [last_changes.NAMES_KEPT, 3])
 async def test_what_is_kept_is_what_would_be_made(node: Node, names_kept: int) -> None:
     """A walk through anything that changes what is seen, also while a node forgets what has changed."""
     node.replica.state.changes._limit = names_kept
-    services, chance = services_of(node), random.Random(seed_of_run())
+    services, rng = services_of(node), random.Random(seed_of_run())
     await node.user("alice")
     await node.user("bobby")
     admin = await node.admin()
-    assert (await node.post(GROUPS, FOUNDERS, admin)).status == 201
-    walk = Walk(node, chance)
-    kept = services.kept_answers, services.features[DayPages], services.booking_texts
+    assert (await node.post(GROUPS, INITIAL_MEMBERS, admin)).status == 201
+    walk = Walk(node, rng)
+    kept = services.response_cache, services.features[DayPages], services.booking_texts
     for step in range(150):
         await walk.step()
-        for path in chance.sample(READS, 4):
-            login = chance.choice((None, *PEOPLE))
+        for path in rng.sample(READS, 4):
+            login = rng.choice((None, *PEOPLE))
             token = None if login is None else await walk.token(login)
             if token is None and "/spaces" not in path:
                 continue
             seen = []
-            for caches in kept, (KeptAnswers(), DayPages(), BookingTexts()):
-                services.kept_answers, services.features[DayPages], services.booking_texts = caches
+            for caches in kept, (ResponseCache(), DayPages(), BookingTexts()):
+                services.response_cache, services.features[DayPages], services.booking_texts = caches
                 answer = await node.get(path, token)
                 seen.append(
                     (
@@ -179,7 +179,7 @@ async def test_a_day_is_made_once_for_all(node: Node, monkeypatch: pytest.Monkey
 
 def test_no_more_is_kept_than_may_be() -> None:
     """Who was asked for last stays; one that is larger than all room is answered and not kept."""
-    kept = KeptAnswers(max_bytes=10_000)
+    kept = ResponseCache(max_bytes=10_000)
     for number in range(20):
         kept.keep(number, Content(bytes(1_000)), 1)
         assert kept.get(0, 1, 0) is not None

@@ -12,7 +12,7 @@ from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
 
 
-def answer_to(command: Command, booking: Booking, now_ms: int, *, is_staff: bool) -> Code:
+def archived_result(command: Command, booking: Booking, now_ms: int, *, is_staff: bool) -> Code:
     """The outcome code of a command on an archived booking, for a user who may see it."""
     if isinstance(command, AnswerRequest):
         if not is_staff:

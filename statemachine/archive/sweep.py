@@ -16,7 +16,7 @@ from deskraft.statemachine.archive.rows import Facts, Personal, Row
 from deskraft.statemachine.archive.store import USAGE_KEPT_CELLS, rooms_key
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.bookings.usage import used_cells
-from deskraft.statemachine.booking.passes.retention import forget_places
+from deskraft.statemachine.booking.passes.retention import purge_places
 from deskraft.statemachine.booking.policies import DECISION_VERSION, MINUTE_MS, policy_for
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS, ARCHIVE_STEP
@@ -46,19 +46,19 @@ def sweep(tables: Tables, payload: bytes, commands: int) -> None:
     secret = blake2s(archive.mark.seed + payload).digest()
     most, swept = ARCHIVE_STEP + 2 * commands, archive.mark.swept
     kept: list[str] = []
-    settled = 0
+    archived = 0
     reached: dict[str, int] = {}
     for booking_id in bookings.ids.slice(swept, most * EXAMINED_PER_SETTLED):
         booking = bookings.by_id[booking_id]
         if (booking.cancelled_at_ms or booking.end_cell * CELL_MS) > before_ms or is_needed(tables, booking):
             kept.append(booking_id)
             continue
-        _settle(tables, booking, secret, reached)
-        settled += 1
-        if settled == most:
+        _archive_booking(tables, booking, secret, reached)
+        archived += 1
+        if archived == most:
             break
-    if settled:
-        bookings.ids.splice(swept, settled + len(kept), kept)
+    if archived:
+        bookings.ids.splice(swept, archived + len(kept), kept)
     archive.mark = replace(
         archive.mark, seed=blake2s(secret).digest(), swept=swept + len(kept), sweep_at_ms=tables.now_ms
     )
@@ -91,7 +91,7 @@ def _has_bookings(tables: Tables, series: Series) -> bool:
     return any((each.user_id, each.created_at_ms) == (series.user_id, series.created_at_ms) for each in held)
 
 
-def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, int]) -> None:
+def _archive_booking(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, int]) -> None:
     """`reached`: how far this step has come in each user's list."""
     bookings, user_id = tables.bookings, booking.user_id
     position = at = 0
@@ -108,7 +108,7 @@ def _settle(tables: Tables, booking: Booking, secret: bytes, reached: dict[str, 
         position,
         booking.revision,
         bookings.details_of(booking),
-        bookings.steps_of(booking),
+        bookings.history_of(booking),
     )
     _append(tables, facts, user_id, personal)
     bookings.remove(booking, at)
@@ -178,7 +178,7 @@ def _finish(tables: Tables) -> None:
         for rules in tables.spaces.rules.values()
         if rules.keep_history_months
     }
-    if not forget_places(tables, cutoffs):
+    if not purge_places(tables, cutoffs):
         return
     tables.bookings.steps.compact()
     tables.bookings.series_list.compact()
@@ -187,12 +187,12 @@ def _finish(tables: Tables) -> None:
         archive.mark, swept=0, sweep_at_ms=now_ms + max(1, ARCHIVE_AFTER_MS // SWEEPS), timed=bool(cutoffs)
     )
     for space_id, cell in cutoffs.items():
-        tables.assignments.forget_holders_before(space_id, cell)
+        tables.assignments.purge_holders_before(space_id, cell)
     risen = {space_id: cell for space_id, cell in cutoffs.items() if cell > archive.cutoffs.get(space_id, 0)}
     if risen and archive.mark.rows:
         archive.cutoffs.update(risen)
         archive.note_redaction(now_ms)
-        tables.feed.forget_before(risen)
+        tables.feed.purge_before(risen)
         tables.accounts.note_forgotten_guests(now_ms)  # disks forget these people as they forget guests
         tables.changes.note(SPACES)
 
@@ -214,10 +214,10 @@ def erase_archived(tables: Tables, user_id: str) -> None:
     """Make a user's rows anonymous. To be called while the state still has their other bookings and series."""
     if not tables.booking_positions.archived(user_id):
         return
-    tables.booking_positions.forget(user_id, tables.bookings.by_user.get(user_id, ()))
-    tables.series_positions.forget(
+    tables.booking_positions.purge(user_id, tables.bookings.by_user.get(user_id, ()))
+    tables.series_positions.purge(
         user_id, (each.id for each in tables.bookings.series_by_user.get(user_id, ()))
     )
-    tables.archive.forget_usage(user_id, [*tables.spaces.by_id, *map(rooms_key, tables.spaces.by_id)])
+    tables.archive.purge_usage(user_id, [*tables.spaces.by_id, *map(rooms_key, tables.spaces.by_id)])
     tables.archive.erased.append(user_id)
     tables.archive.note_redaction(tables.now_ms)

@@ -26,7 +26,7 @@ from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import Introduction
 
 
-class Birth:
+class BootstrapCheck:
     """The bootstrap check of one core. It matters only while the disk is empty."""
 
     def __init__(
@@ -46,7 +46,7 @@ class Birth:
     def awaits(self) -> list[str]:
         """The members that block the bootstrap: absent voters and peers with a log. Empty when this member may promise."""
         journal = self._journal
-        if journal.may_promise or journal.last_index > 1 or journal.membership.configuration.founded:
+        if journal.may_promise or journal.last_index > 1 or journal.membership.configuration.has_cluster_id:
             return []
         absent = {*journal.membership.configuration.voters} - {self._node_id} - {*self._present}
         return sorted(absent | self._holders())
@@ -75,7 +75,7 @@ class Birth:
             return True
         if self.awaits():
             return False
-        if not (journal.last_index > 1 or journal.membership.configuration.founded):
+        if not (journal.last_index > 1 or journal.membership.configuration.has_cluster_id):
             journal.promise()
             self._leave_terms_behind()
         return True

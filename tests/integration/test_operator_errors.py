@@ -45,14 +45,14 @@ def _others(cluster: ProcessCluster, node: NodeProcess) -> list[NodeProcess]:
 async def _both_serve(ada: Raw, nodes: list[NodeProcess], hour: int) -> None:
     """Reads and writes on each of them."""
     for number, node in enumerate(nodes):
-        said = await ada.settle(
+        response = await ada.post_with_retries(
             [node],
             "/api/v1/bookings",
             slot(DAY, hour, f"A{number + 1}"),
             f"{hour}-{node.id}",
             rng=random.Random(hour),
         )
-        assert said.status == 201, said
+        assert response.status == 201, response
         assert (await ada.get(node, "/history")).status == 200
 
 
@@ -150,7 +150,7 @@ def _edited(cluster: ProcessCluster, change: Callable[[Any], Any]) -> Path:
     return path
 
 
-MISTAKES: list[tuple[str, Callable[[Any], Any]]] = [
+INVALID_INPUTS: list[tuple[str, Callable[[Any], Any]]] = [
     ("clutser", lambda doc: doc.update(clutser=doc.pop("cluster"))),
     ("nodes.n1.api", lambda doc: doc["nodes"]["n1"].update(api="127.0.0.1:99999")),
     ("duplicate address", lambda doc: doc["nodes"]["n2"].update(api=doc["nodes"]["n1"]["api"])),
@@ -170,7 +170,7 @@ async def test_wrong_settings_are_one_line(tmp_path: Path) -> None:
         ada = await Raw(cluster.session).sign_in(list(cluster), "ada", rng=rng)
         n1, n2, _ = cluster
         fresh = str(tmp_path / "fresh")
-        for words, change in MISTAKES:
+        for words, change in INVALID_INPUTS:
             config = _edited(cluster, change)
             status, output = await n1.refuses_to_start("--config", str(config), "--data-dir", fresh)
             assert status == USAGE, (words, output)
@@ -239,14 +239,16 @@ async def test_a_member_with_another_secret_never_joins(tmp_path: Path) -> None:
         Keyring.create(config.parent / "secret")
         stranger.start("--config", str(config), "--data-dir", str(stranger.data_dir))
 
-        async def says_why() -> bool:
+        async def logs_reason() -> bool:
             assert stranger.alive, stranger.tail()
-            told = any(
+            result = any(
                 "are cluster, secret_file and release the same there" in line for line in stranger.last_run()
             )
-            return told and all("unauthenticated" in node.log.read_text(encoding="utf-8") for node in others)
+            return result and all(
+                "unauthenticated" in node.log.read_text(encoding="utf-8") for node in others
+            )
 
-        await cluster.wait_until(says_why, 20, "nobody says why")
+        await cluster.wait_until(logs_reason, 20, "nobody says why")
         await _both_serve(ada, others, 9)
         assert (await ada.get(stranger, "/readyz")).status == 503
         for node in others:
@@ -314,14 +316,14 @@ async def test_strangers_on_the_peer_port_change_nothing(tmp_path: Path) -> None
                 for number in range(FLOOD):
                     host, port = nodes[number % 3].raft.split(":")
                     silent.enter_context(socket.create_connection((host, int(port)), 5))
-                told = await asyncio.gather(
+                responses = await asyncio.gather(
                     *(
                         _speak("127.0.0.1", int(node.raft.split(":")[1]), data, rng.random() < 0.2)
                         for node in nodes
                         for data in _garbage(rng, node, nodes[nodes.index(node) - 1])
                     )
                 )
-                assert set(told) == {b""}, "a stranger was told something"
+                assert set(responses) == {b""}, "a stranger was told something"
                 await load.progress(20)
             after = await cluster.statuses()
         for node in nodes:

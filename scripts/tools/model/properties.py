@@ -1,6 +1,6 @@
 """Properties of every log. They return lists of violations, so that planted defects can use them too.
 
-Each judge takes a log and a maker of state machines, carries the log out, and says what is wrong; an empty list is a pass.
+Each checker takes a log and a maker of state machines, carries the log out, and says what is wrong; an empty list is a pass.
 """
 
 from __future__ import annotations

@@ -23,7 +23,7 @@ class _Line:
     length: int = 0
 
 
-class Turns:
+class FairQueue:
     """See the module."""
 
     def __init__(self) -> None:

@@ -62,18 +62,18 @@ def world(space: Space = SPACE) -> State:
     return state
 
 
-def told(event: Event, language: Language, state: State | None = None) -> MailContent:
-    letter = mail_content.about(event, state or world(), language)
-    assert letter is not None
-    return mail_content.with_footer(letter, "demo", "https://desk.example.org")
+def email_about(event: Event, language: Language, state: State | None = None) -> MailContent:
+    email = mail_content.about(event, state or world(), language)
+    assert email is not None
+    return mail_content.with_footer(email, "demo", "https://desk.example.org")
 
 
-def mailed(letter: MailContent, booking: Booking | None = None, state: State | None = None) -> Received:
+def mailed(email: MailContent, booking: Booking | None = None, state: State | None = None) -> Received:
     """The mail as another parser reads it."""
     part = (
         None if booking is None else CalendarPart(booking, (state or world()).spaces.by_id["hq"], BOOKED_MS)
     )
-    data = mail_of(letter, SENDER, TO, "70.1.5", BOOKED_MS, thread="booking.b-1", calendar=part)
+    data = mail_of(email, SENDER, TO, "70.1.5", BOOKED_MS, thread="booking.b-1", calendar=part)
     assert all(len(line) <= 998 for line in data.split(b"\r\n")) and data.isascii()
     assert data.replace(b"\r\n", b"").count(b"\n") == data.replace(b"\r\n", b"").count(b"\r") == 0
     return received(SENDER.addr_spec, TO, data)
@@ -256,33 +256,34 @@ WHAT_EN = "Стол 1, Коворкинг на Мясницкой · 2 December 
 )
 def test_what_is_said(event: Event, russian: tuple[str, ...], english: tuple[str, ...]) -> None:
     for language, expected, end in (("ru", russian, END_RU), ("en", english, END_EN)):
-        letter = told(event, language)  # type: ignore[arg-type]  # one of the two
+        email = email_about(event, language)  # type: ignore[arg-type]  # one of the two
         subject, *blocks = expected
-        assert letter.subject == subject
-        assert plain_of(letter) == "\n\n".join([*blocks, end])
-        mail = mailed(letter)
+        assert email.subject == subject
+        assert plain_of(email) == "\n\n".join([*blocks, end])
+        mail = mailed(email)
         assert mail.message["Subject"] == subject
         assert mail.body("plain") == "\n\n".join([*blocks, end])
-        told_again = mail.body("html")
-        for fact in letter.facts:
-            assert f">{fact.value}</td>" in told_again
-        assert (
-            f'<html lang="{language}">' in told_again and '<a href="https://desk.example.org">' in told_again
-        )
+        repeated = mail.body("html")
+        for fact in email.facts:
+            assert f">{fact.value}</td>" in repeated
+        assert f'<html lang="{language}">' in repeated and '<a href="https://desk.example.org">' in repeated
 
 
 def test_own_moves_and_promotions_say_so() -> None:
     own = BookingMoved(BOOKING, MOVED, "ann", 5)
-    assert [told(own, each).opening for each in ("ru", "en")] == [
+    assert [email_about(own, each).opening for each in ("ru", "en")] == [
         "Вы перенесли бронь.",
         "You moved your booking.",
     ]
     promoted = WaiterPromoted(None, BOOKING, 5)  # type: ignore[arg-type]  # what was waited for is not told
-    assert told(promoted, "en").subject == f"The desk is yours: {WHAT_EN}"
-    assert told(promoted, "ru").opening == "Место, которое вы ждали, освободилось и забронировано для вас."
+    assert email_about(promoted, "en").subject == f"The desk is yours: {WHAT_EN}"
+    assert (
+        email_about(promoted, "ru").opening
+        == "Место, которое вы ждали, освободилось и забронировано для вас."
+    )
     asked = WaiterPromoted(None, REQUESTED, 5)  # type: ignore[arg-type]  # the same
-    assert told(asked, "en").subject == f"Waiting for approval: {WHAT_EN}"
-    assert told(asked, "en").opening.startswith(
+    assert email_about(asked, "en").subject == f"Waiting for approval: {WHAT_EN}"
+    assert email_about(asked, "en").opening.startswith(
         "A desk you were waiting for opened up. The booking needs staff approval"
     )
 
@@ -296,8 +297,8 @@ def test_what_a_deputy_did_is_not_told_as_of_staff() -> None:
         BookingCancelled(CANCELLED, "bob", 5, ""),
     )
     for event in events:
-        letters = mail_content.about(event, state, "en"), mail_content.about(event, state, "ru")
-        english, russian = (letter.opening for letter in letters if letter is not None)
+        emails = mail_content.about(event, state, "en"), mail_content.about(event, state, "ru")
+        english, russian = (email.opening for email in emails if email is not None)
         assert english.endswith(" by someone you authorised.")
         assert russian.endswith("человек, которому вы доверили бронирование.")
 
@@ -314,20 +315,20 @@ def test_reminders_count_the_minutes_and_say_until_when_to_check_in() -> None:
         (24 * 60, "in 1 day", "через 1 день"),
     ):
         now_ms = START_MS - before_minutes * 60_000
-        for language, said in (
+        for language, response in (
             ("en", f"Your booking starts {english}."),
             ("ru", f"Ваша бронь начнётся {russian}."),
         ):
-            letter = mail_content.reminding(BOOKING, state, language, now_ms)  # type: ignore[arg-type]  # one of the two
-            assert letter is not None and letter.opening == said and not letter.remarks
+            email = mail_content.reminding(BOOKING, state, language, now_ms)  # type: ignore[arg-type]  # one of the two
+            assert email is not None and email.opening == response and not email.remarks
     state.check_ins.put_rule(CheckInRule(BOOKING.space_id, 20, "1.0"))
     state.check_ins.expected[BOOKING.id] = PendingCheckIn(BOOKING.id, START_MS + 20 * 60_000)
-    letter = mail_content.reminding(BOOKING, state, "en", START_MS + 1)
-    assert letter is not None and letter.opening == "Your booking has started."
-    assert letter.remarks == (
+    email = mail_content.reminding(BOOKING, state, "en", START_MS + 1)
+    assert email is not None and email.opening == "Your booking has started."
+    assert email.remarks == (
         "Check in on time, or your booking will be released: Monday, 2 December 2030, 09:45–10:20 (Moscow, UTC+3)",
     )
-    assert told(SeatBooked(BOOKING, START_MS - 1), "en", state).remarks == letter.remarks
+    assert email_about(SeatBooked(BOOKING, START_MS - 1), "en", state).remarks == email.remarks
 
 
 def test_nobody_is_reminded_of_what_is_no_more() -> None:
@@ -341,21 +342,21 @@ def test_nobody_is_reminded_of_what_is_no_more() -> None:
 
 
 def test_the_mail_with_the_code_has_nothing_that_its_sender_chose() -> None:
-    letter = mail_content.with_footer(
+    email = mail_content.with_footer(
         mail_content.with_code("en", "7K2M9-QX4TD"), "demo", "https://desk.example.org"
     )
-    assert plain_of(letter) == (
+    assert plain_of(email) == (
         "Use this code to confirm your address and get emails about your desk bookings:\n\n    7K2M9-QX4TD\n\n"
         "Enter it in your account under “Email notifications”, or run: deskraft notifications confirm 7K2M9-QX4TD\n\n"
         "If you did not request this, ignore this email. You will not be subscribed.\n"
     )
-    assert "<strong>7K2M9-QX4TD</strong>" in html_of(letter)
+    assert "<strong>7K2M9-QX4TD</strong>" in html_of(email)
     assert mail_content.with_code("ru", "7K2M9-QX4TD").subject == "Ваш код: 7K2M9-QX4TD"
-    assert not mailed(letter).has_event
+    assert not mailed(email).has_event
 
 
 def test_headers_of_a_notification() -> None:
-    mail = mailed(told(SeatBooked(BOOKING, 5), "ru"), BOOKING)
+    mail = mailed(email_about(SeatBooked(BOOKING, 5), "ru"), BOOKING)
     message = mail.message
     assert str(message["From"]) == '"Дески, Инк." <desk@example.org>' and message["To"] == TO
     assert message["Message-ID"] == "<70.1.5.demo.deskraft@example.org>"
@@ -370,7 +371,7 @@ def test_headers_of_a_notification() -> None:
 
 
 def test_what_calendars_get() -> None:
-    request = mailed(told(SeatBooked(BOOKING, 5), "ru"), BOOKING).event
+    request = mailed(email_about(SeatBooked(BOOKING, 5), "ru"), BOOKING).event
     assert (request["METHOD"], request["STATUS"]) == ("REQUEST", "CONFIRMED")
     assert request["UID"] == uid_of("b-1", "demo")
     assert (request["DTSTART"].dt, request["DTEND"].dt) == (
@@ -391,7 +392,7 @@ def test_what_calendars_get() -> None:
         (CANCELLED, BookingCancelled(CANCELLED, "ann", 6)),
         (RELEASED, BookingReleased(RELEASED, 6)),
     ):
-        cancel = mailed(told(event, "ru"), gone).event
+        cancel = mailed(email_about(event, "ru"), gone).event
         assert (cancel["METHOD"], cancel["STATUS"]) == ("CANCEL", "CANCELLED")
         assert cancel["UID"] == request["UID"] and cancel["ORGANIZER"] == request["ORGANIZER"]
         assert cancel["SEQUENCE"] > request["SEQUENCE"]
@@ -402,22 +403,22 @@ NASTY = "aЖ漢😀,;:\\\"'<>&=?_{}%\r\n\t\0\x7f\u2028\u202e @"
 
 def test_no_name_can_do_more_than_be_a_name() -> None:
     """Whatever spaces, seats and reasons are called: the mail has the same headers and parts, and reads back as one line each."""
-    chance = random.Random(seed_of_run())
-    usual = [name for name, _ in mailed(told(SeatBooked(BOOKING, 5), "en"), BOOKING).message.items()]
+    rng = random.Random(seed_of_run())
+    usual = [name for name, _ in mailed(email_about(SeatBooked(BOOKING, 5), "en"), BOOKING).message.items()]
     for _ in range(150):
         name, label, reason = (
-            "".join(chance.choice(NASTY) for _ in range(chance.randrange(1, 130))) for _ in range(3)
+            "".join(rng.choice(NASTY) for _ in range(rng.randrange(1, 130))) for _ in range(3)
         )
         state = world(structs.replace(SPACE, name=name, seats=(Seat("A1", label),)))
-        letter = told(BookingCancelled(CANCELLED, "root", 5, reason), "en", state)
-        clean = [letter.subject, *(fact.value for fact in letter.facts)]
+        email = email_about(BookingCancelled(CANCELLED, "root", 5, reason), "en", state)
+        clean = [email.subject, *(fact.value for fact in email.facts)]
         assert all(each.isprintable() for each in clean), clean
-        mail = mailed(letter, CANCELLED, state)
+        mail = mailed(email, CANCELLED, state)
         assert [each for each, _ in mail.message.items()] == usual
-        assert mail.message["Subject"] == letter.subject
-        assert letter.facts[0].value in mail.body("plain")
+        assert mail.message["Subject"] == email.subject
+        assert email.facts[0].value in mail.body("plain")
         html = mail.body("html")
-        assert html.count("<td>") == len(letter.facts) and "<script" not in html
+        assert html.count("<td>") == len(email.facts) and "<script" not in html
         assert mail.event["STATUS"] == "CANCELLED"
 
 
