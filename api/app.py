@@ -73,17 +73,17 @@ from deskraft.api.cluster import (
     upgrades,
 )
 from deskraft.api.cluster.members import routes as members
-from deskraft.api.core.access_log import AccessLog
-from deskraft.api.core.concurrency_limits import ConcurrencyLimits
-from deskraft.api.core.content import ResponseCache
-from deskraft.api.core.cors import Origins
-from deskraft.api.core.deadlines import Deadlines
-from deskraft.api.core.dispatcher import BUDGET_SECONDS, REQUEST_SECONDS, Dispatcher
-from deskraft.api.core.endpoint import Endpoint
-from deskraft.api.core.metrics import RequestMetrics
-from deskraft.api.core.openapi import document
-from deskraft.api.core.serializers import BookingTexts
-from deskraft.api.core.services import FeatureServices
+from deskraft.api.core.routing.dispatcher import BUDGET_SECONDS, REQUEST_SECONDS, Dispatcher
+from deskraft.api.core.routing.endpoint import Endpoint
+from deskraft.api.core.routing.openapi import document
+from deskraft.api.core.routing.services import FeatureServices
+from deskraft.api.core.transport.access_log import AccessLog
+from deskraft.api.core.transport.concurrency_limits import ConcurrencyLimits
+from deskraft.api.core.transport.content import ResponseCache
+from deskraft.api.core.transport.cors import Origins
+from deskraft.api.core.transport.deadlines import Deadlines
+from deskraft.api.core.transport.metrics import RequestMetrics
+from deskraft.api.core.views.serializers import BookingTexts
 from deskraft.api.delivery import address_consent, guest_replies, mail_check
 from deskraft.api.delivery.calendars import deprecated
 from deskraft.api.delivery.calendars import routes as calendar_feed
@@ -110,7 +110,7 @@ from deskraft.api.static_site import document_call, site_routes
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.derived_secrets import INVITATION, RESET, TOKEN, DerivedSecrets
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes, RefusalLinks
 from deskraft.node.replica import Replica
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.loop_lag import LoopLag

@@ -38,12 +38,12 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.health import url_of
-from deskraft.api.core.compression import takes_gzip
-from deskraft.api.core.endpoint import Endpoint
-from deskraft.api.core.etags import tagged
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import content_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.endpoint import Endpoint
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.compression import takes_gzip
+from deskraft.api.core.transport.etags import tagged
+from deskraft.api.core.transport.responses import content_response
 from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_TEXTS, in_language
 from deskraft.api.spaces.spaces.routes import first_reads, listed_spaces
 from deskraft.api.web_bundle import Bundle, joined_styles, with_styles

@@ -6,16 +6,23 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, cursor_position, next_link
-from deskraft.api.core.responses import content_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.user_filters import SUBJECT
+from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
+from deskraft.api.core.routing.paging import (
+    AFTER,
+    EXPORTED_RECORDS,
+    MAX_SCANNED,
+    NDJSON,
+    cursor_position,
+    next_link,
+)
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.routing.user_filters import SUBJECT
+from deskraft.api.core.transport.responses import content_response, json_response
+from deskraft.statemachine.accounts.audit.store import AuditRecord
 from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.state import State
-from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.wire.accounts import AuditRecordView, AuditView
 
 ROUTES = Routes()

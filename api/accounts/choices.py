@@ -10,15 +10,15 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import error_of, execute_resolved, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, Name
-from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.json_encoding import pre_encoded
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.people import person_view
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired, staff_of
+from deskraft.api.core.routing.bodies import Body, Name
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.serializers import is_retired, staff_of
 from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, SetFavourites, ShowTo
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.accounts.registration.rules import check_registration

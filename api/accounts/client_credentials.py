@@ -19,8 +19,8 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import covers
 from deskraft.api.auth.tokens import ACCESS_SECONDS
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.statemachine.accounts.factors.checks import must_enrol
 from deskraft.wire.accounts import ClientTokenView
 

@@ -6,10 +6,10 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
-from deskraft.api.core.people import DisplayName, display_name_of
-from deskraft.api.core.responses import empty_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response
+from deskraft.api.core.views.people import DisplayName, display_name_of
 from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 
 

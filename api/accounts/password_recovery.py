@@ -14,10 +14,10 @@ from deskraft.api.accounts.sessions.routes import names_here
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.password_hashing import source_of
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import MAX_SECRET_CHARACTERS, Body
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import MAX_SECRET_CHARACTERS, Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset

@@ -17,20 +17,20 @@ from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.proof_of_work import ProvenBody, require_proof
 from deskraft.api.auth.read_back import is_stepped_up
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.people import DisplayName, display_name_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import group_names
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.people import DisplayName, display_name_of
+from deskraft.api.core.views.serializers import group_names
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.api.spaces.spaces.schemas import GroupId
 from deskraft.node.config.derived_secrets import hash_of
-from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
+from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
 from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
     Invitation,

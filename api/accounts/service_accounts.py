@@ -11,11 +11,11 @@ from deskraft.api.accounts import tokens
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import user_view
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.serializers import user_view
 from deskraft.statemachine.accounts.service_accounts.model import AddServiceAccount, RemoveServiceAccount
 from deskraft.statemachine.accounts.users.model import Role, User
 from deskraft.statemachine.accounts.users.rules import is_blocked

@@ -21,15 +21,15 @@ from deskraft.api.accounts.sso.verification import reason_of
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.node.config import oidc
 from deskraft.node.config.oidc_presets import DEFAULT_SCOPES, PRESETS
 from deskraft.node.config.sealing import seal, unseal
-from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
 from deskraft.statemachine.accounts.sso_settings.model import (
     FirstLogIn,

@@ -12,11 +12,11 @@ from deskraft.api.auth.access_tokens import text_of
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.scopes import BY_SPACE, Scope
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.tokens.model import AccessToken, MakeToken, RevokeToken

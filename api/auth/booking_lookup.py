@@ -15,6 +15,7 @@ from deskraft.statemachine.archive.rows import booking_of, series_of
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
+from deskraft.statemachine.booking.bookings.store import with_details
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import WriteNote
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
@@ -22,7 +23,6 @@ from deskraft.statemachine.booking.rooms.model import SetAttendees
 from deskraft.statemachine.booking.series.model import CancelSeries, Series
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.store.bookings import with_details
 
 
 async def find_bookings(replica: Replica, ids: Sequence[str]) -> list[Booking]:

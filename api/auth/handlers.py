@@ -6,9 +6,9 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import KINDS, ApiError
-from deskraft.api.core.serializers import group_names, views_of
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.views.serializers import group_names, views_of
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
 from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid

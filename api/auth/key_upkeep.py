@@ -14,7 +14,7 @@ from deskraft.api.auth.services import Services
 from deskraft.api.auth.signing_keys import ID_BYTES, SECRET_BYTES, label_of
 from deskraft.node.config import data_keys
 from deskraft.node.config.sealing import is_current, seal, unseal
-from deskraft.node.delivery import chat_urls
+from deskraft.node.delivery.chat import urls as chat_urls
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.statemachine.cluster.keys.model import (
     AddDataKey,

@@ -10,7 +10,7 @@ request of a burst.)
 - Every other attempt is admitted by the log, `CountLogIns`: one command for each password that is checked, and none for a refused one.
 
 Keys are keyed hashes of the login and of a coarse address (a /24 of IPv4, a /56 of IPv6), so the state holds neither. The address is
-the one of the connection, or what a trusted proxy reports (`api/core/client_address.py`).
+the one of the connection, or what a trusted proxy reports (`api/core/transport/client_address.py`).
 
 **Devices.** A log-in gives a *device token*, which says that this client has logged in as this user before (OWASP's device cookie).
 With it a client is throttled by its own failures only, and other clients cannot keep it waiting. It grants no access.
@@ -23,8 +23,8 @@ import hashlib
 import hmac
 import math
 
-from deskraft.api.core.client_address import address_of, network_of
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport.client_address import address_of, network_of
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import OutcomeUnknownError, Replica, UnavailableError
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns

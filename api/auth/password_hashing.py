@@ -24,8 +24,8 @@ from typing import NamedTuple, TypeVar
 import argon2
 
 from deskraft.api.auth.password_strength import refuse_weak
-from deskraft.api.core.client_address import address_of
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport.client_address import address_of
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 
 HASHING_THREADS = 1

@@ -11,8 +11,8 @@ from typing import Annotated, Any
 from msgspec import Meta
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body
 
 CHALLENGE_MS = 15 * 60 * 1000
 

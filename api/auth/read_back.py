@@ -5,7 +5,7 @@ from __future__ import annotations
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.scopes import covers
-from deskraft.node.delivery.chat_urls import masked_url, unsealed
+from deskraft.node.delivery.chat.urls import masked_url, unsealed
 from deskraft.statemachine.accounts.factors.checks import must_step_up
 from deskraft.statemachine.delivery.sinks.model import Webhook
 from deskraft.statemachine.spaces.kiosks.model import Kiosk

@@ -22,12 +22,12 @@ from deskraft.api.auth.scopes import NEVER, covers, scope_of
 from deskraft.api.auth.services import Services
 from deskraft.api.auth.space_bounds import refuse_other_spaces
 from deskraft.api.auth.tokens import Identity, UnknownHereError
-from deskraft.api.core import fingerprints
-from deskraft.api.core.access_log import PERSON
-from deskraft.api.core.bodies import Body
-from deskraft.api.core.endpoint import Endpoint
-from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing import fingerprints
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.endpoint import Endpoint
+from deskraft.api.core.routing.http_context import HttpContext
+from deskraft.api.core.transport.access_log import PERSON
 from deskraft.node.archive.fair_queue import CALLER
 from deskraft.statemachine.accounts.factors.checks import must_enrol, must_step_up
 from deskraft.statemachine.accounts.security_log.model import Failure, Origin

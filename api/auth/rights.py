@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.serializers import staff_of
+from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import Booking

@@ -11,9 +11,9 @@ from deskraft.api.auth.login_throttle import DeviceTokens, LoginThrottle
 from deskraft.api.auth.password_hashing import PasswordHasher
 from deskraft.api.auth.signing_keys import SigningRing
 from deskraft.api.auth.tokens import AccessTokens, BrowserCookies, MemberTokens, RefreshTokens
-from deskraft.api.core.services import CoreServices
+from deskraft.api.core.routing.services import CoreServices
 from deskraft.node.config.derived_secrets import DerivedSecrets
-from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes, RefusalLinks
 from deskraft.statemachine.accounts.sso_settings.model import Provider
 
 

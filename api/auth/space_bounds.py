@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from deskraft.api.auth.booking_lookup import find_bookings, find_series
-from deskraft.api.core.bodies import Body
-from deskraft.api.core.http_context import HttpContext
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.http_context import HttpContext
 from deskraft.node.replica import Replica
 
 _ABOUT_NO_SPACE = frozenset(

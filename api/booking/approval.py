@@ -11,13 +11,13 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import booking_response
 from deskraft.api.booking.bookings.schemas import ReasonBody
 from deskraft.api.booking.front_desk import staffed_space
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.people import person_view
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import approved_place_view, booking_view
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.serializers import approved_place_view, booking_view
 from deskraft.statemachine.booking.approval.model import AnswerRequest, OpenRequest
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.series.model import AnswerSeries

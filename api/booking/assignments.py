@@ -12,16 +12,16 @@ from deskraft.api.auth.handlers import error_of, execute_resolved, path_id_or_em
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff, acts_for, listed_owner
 from deskraft.api.booking.bookings.routes import OF_PERSON
-from deskraft.api.core.assignments import assignment_view, weekday_bits
-from deskraft.api.core.bodies import Body, EmptyBody, Name
-from deskraft.api.core.endpoint import WHEN
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, parse_date, zone_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
+from deskraft.api.core.routing.endpoint import WHEN
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.assignments import assignment_view, weekday_bits
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.api.spaces.spaces.admin import affected_error, consent_of
 from deskraft.api.spaces.spaces.lookup import known_seat_id

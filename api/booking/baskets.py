@@ -11,10 +11,10 @@ from deskraft.api.auth.handlers import error_of, execute_resolved
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import StartTime, WishBody, booking_command, parse_start
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS
-from deskraft.api.core.bodies import Body
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_view
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.serializers import booking_view
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.limits import MAX_BASKET_ITEMS

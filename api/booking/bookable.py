@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
-from deskraft.api.core.endpoint import Parameter, id_parameter
 from deskraft.api.core.problems import ApiError, parameter_error
+from deskraft.api.core.routing.endpoint import Parameter, id_parameter
 from deskraft.api.spaces.spaces.availability import Wanted
 from deskraft.api.spaces.spaces.reader_limits import trial_place
 from deskraft.statemachine.accounts.users.model import GUEST

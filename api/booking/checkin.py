@@ -9,11 +9,11 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response, raw_json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import etag
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response, raw_json_response
+from deskraft.api.core.views.serializers import etag
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.checkin.model import CheckIn, CheckInRule, SetCheckIn
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES

@@ -12,17 +12,17 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
-from deskraft.api.core.assignments import Presence, presences
-from deskraft.api.core.endpoint import DATE
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, open_cells, zone_of
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.people import person_view
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_seat_unavailable, status_at
+from deskraft.api.core.routing.endpoint import DATE
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.assignments import Presence, presences
+from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.serializers import is_seat_unavailable, status_at
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
 from deskraft.statemachine.booking.bookings.history import is_checked_in

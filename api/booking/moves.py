@@ -13,12 +13,12 @@ from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, subm
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.resolve import LocalDate, LocalTime, parse_start
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, booking_response
-from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, week_of, zone_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response, raw_json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_etag, etag, status_at
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name, SlotCount
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response, raw_json_response
+from deskraft.api.core.views.serializers import booking_etag, etag, status_at
 from deskraft.statemachine.archive.results import too_late
 from deskraft.statemachine.booking.bookings.model import Booking, BookingChange, BookSeat
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time

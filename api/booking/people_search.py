@@ -8,13 +8,13 @@ from aiohttp import web
 
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.people import person_view, searched_text
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import staff_of
-from deskraft.api.core.user_filters import SEARCH
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.routing.user_filters import SEARCH
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.people import person_view, searched_text
+from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_blocked, is_erased
 from deskraft.statemachine.state import State

@@ -24,13 +24,13 @@ from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.booking.moves import MOVE_PROBLEMS
 from deskraft.api.booking.seat_order import FAR, Distance, RankedSeat, SeatOrders
-from deskraft.api.core.endpoint import DATE, SPACE, Parameter
-from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import MAX_SLOTS, cell_of_local, instant_of_cell, zone_of
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS

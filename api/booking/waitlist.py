@@ -19,13 +19,13 @@ from deskraft.api.booking.bookings.resolve import (
 )
 from deskraft.api.booking.bookings.routes import BOOK_PROBLEMS, FOR_OTHERS_PROBLEMS, OF_PERSON
 from deskraft.api.booking.bookings.schemas import OtherUser
-from deskraft.api.core.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import etag
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name, SlotCount
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.serializers import etag
 from deskraft.api.spaces.spaces.schemas import Attributes
 from deskraft.api.spaces.spaces.seat_fields import Conditions, NoSuchConditionError, conditions_of, text_of
 from deskraft.statemachine.accounts.users.model import User

@@ -8,15 +8,15 @@ from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.front_desk import bookings_on
-from deskraft.api.core.endpoint import DATE
-from deskraft.api.core.hidden_zones import HiddenZones
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, zone_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.endpoint import DATE
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.hidden_zones import HiddenZones
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.wire.bookings import WhoIsInView, WhoView

@@ -21,10 +21,10 @@ from aiohttp import web
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.recorded_actions import noted
-from deskraft.api.core.concurrency_limits import ConcurrencyLimits
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import content_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.concurrency_limits import ConcurrencyLimits
+from deskraft.api.core.transport.responses import content_response
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup as backups
 from deskraft.node.storage.backup_secret import backup_keys_of

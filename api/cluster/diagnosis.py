@@ -10,8 +10,8 @@ from aiohttp import web
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.health import INSIDERS, require_local_or_admin
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.time_zones import shifted_spaces
 from deskraft.node.runtime import machine
 from deskraft.statemachine.spaces.spaces.rules import rules_of

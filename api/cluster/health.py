@@ -13,11 +13,11 @@ from deskraft.api.accounts.sso.upkeep import is_seeding
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
 from deskraft.api.cluster import metrics
-from deskraft.api.core.client_address import is_from_this_machine
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import content_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.client_address import is_from_this_machine
+from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
 from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN, REGISTRATION_SEEDED

@@ -12,10 +12,10 @@ from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.key_upkeep import new_signing_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.config.sealing import is_current, unseal
 from deskraft.statemachine.cluster.keys.model import Algorithm, DataKey, RotateSigningKey, SigningKey

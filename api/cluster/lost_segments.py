@@ -10,10 +10,10 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.node.archive.segments import name_of
 from deskraft.node.errors import ArchiveUnavailableError
 from deskraft.node.replica import Replica

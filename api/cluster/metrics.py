@@ -10,15 +10,15 @@ import platform
 from collections.abc import Callable
 
 from deskraft.api.auth.password_hashing import PasswordHasher
-from deskraft.api.core.metrics import RequestMetrics, header_lines, histogram_lines, value_lines
+from deskraft.api.core.transport.metrics import RequestMetrics, header_lines, histogram_lines, value_lines
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.asyncio_driver import PROGRAM
+from deskraft.node.backup.schedule import ScheduledBackups
 from deskraft.node.measured_core import Measurements
 from deskraft.node.replica import Replica
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.loop_lag import BUCKETS_SECONDS as LAG_BUCKETS_SECONDS
 from deskraft.node.runtime.loop_lag import LoopLag
-from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.transport.certificates import Certificates
 from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.delivery.sinks.model import Sink

@@ -12,13 +12,13 @@ from __future__ import annotations
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.endpoint import DATE, Parameter
-from deskraft.api.core.hidden_zones import is_hidden
-from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.local_time import first_instant, instant_of_cell, zone_of
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.endpoint import DATE, Parameter
+from deskraft.api.core.routing.http_context import MAX_INDEX_DIGITS
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.hidden_zones import is_hidden
 from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.wire.cluster import ReceiptView
 from deskraft.wire.spaces import SeatHistoryView, SlotView

@@ -27,8 +27,8 @@ import msgspec
 from msgspec import Struct
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body, EmptyBody
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.statemachine.accounts.audit.model import NoteAct
 from deskraft.statemachine.state import State

@@ -20,13 +20,13 @@ from deskraft.api.auth.key_upkeep import maintain_keys
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.cors import Origins
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.cors import Origins
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
-from deskraft.node.backup_locations import check_s3
+from deskraft.node.backup.locations import check_s3
 from deskraft.node.config.cluster_file import ConfigError, load_config
 from deskraft.node.config.delivery import with_passwords
 from deskraft.node.config.keyring import Keyring, SecretError

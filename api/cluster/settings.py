@@ -9,12 +9,12 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.notifications.routes import sends_mail
-from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.statemachine.accounts.registration.model import Registration, RegistrationRule, SetRegistration
 from deskraft.statemachine.accounts.registration.rules import requires_address
 from deskraft.statemachine.cluster.backups.model import LOCATION_PATTERN, ScheduleBackups

@@ -6,8 +6,8 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.node.config.placeholder import placeholder_id
 from deskraft.wire.spaces import SetupView

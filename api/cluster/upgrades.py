@@ -7,8 +7,8 @@ from aiohttp import web
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import UpgradeBody
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades
 from deskraft.wire.cluster import UpgradeView
 

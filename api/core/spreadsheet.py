@@ -16,10 +16,10 @@ from typing import Any
 
 from aiohttp import web
 
-from deskraft.api.core.endpoint import choice
-from deskraft.api.core.http_context import HttpContext
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.responses import content_response
+from deskraft.api.core.routing.endpoint import choice
+from deskraft.api.core.routing.http_context import HttpContext
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import content_response
 from deskraft.api.core.xlsx import workbook_of
 
 CSV_TYPE = "text/csv"

@@ -17,10 +17,10 @@ from typing import Literal, NamedTuple
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import content_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import content_response
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.address_consent.rules import names_unconfirmed
 

@@ -7,9 +7,9 @@ from typing import Literal, NamedTuple
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.delivery.address_consent import language_of, plain_page, read_link
 from deskraft.statemachine.booking.rooms.model import DeclineAsGuest
 

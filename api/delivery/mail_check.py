@@ -10,12 +10,12 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.wire.mail_texts import MailTestView

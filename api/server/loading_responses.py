@@ -11,10 +11,10 @@ from typing import cast
 
 from aiohttp import web
 
-from deskraft.api.core.aiohttp_server import ApiRunner, TlsSite
-from deskraft.api.core.dispatcher import ALLOWED_HEADERS
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response, problem_response
+from deskraft.api.core.routing.dispatcher import ALLOWED_HEADERS
+from deskraft.api.core.transport.aiohttp_server import ApiRunner, TlsSite
+from deskraft.api.core.transport.responses import empty_response, json_response, problem_response
 from deskraft.node.replica import Replica
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificate

@@ -28,9 +28,9 @@ from deskraft.api.accounts.sso.upkeep import keep_up
 from deskraft.api.app import SERVICES, build_app, metrics_app, routes_of
 from deskraft.api.auth.services import Services
 from deskraft.api.cluster.reload import reload_on_signal
-from deskraft.api.core.access_log import AccessLogger
-from deskraft.api.core.aiohttp_server import MAX_BEGINNING, MAX_CONNECTIONS, ApiRunner, TlsSite
-from deskraft.api.core.client_address import may_hold_any_connections
+from deskraft.api.core.transport.access_log import AccessLogger
+from deskraft.api.core.transport.aiohttp_server import MAX_BEGINNING, MAX_CONNECTIONS, ApiRunner, TlsSite
+from deskraft.api.core.transport.client_address import may_hold_any_connections
 from deskraft.api.delivery.events.hub import MAX_STREAMS, EventHub
 from deskraft.api.server.bootstrap import bootstrap_cluster, password_error
 from deskraft.api.server.join import Join, JoinError, config_of
@@ -38,7 +38,8 @@ from deskraft.api.server.loading_responses import serve_while_loading
 from deskraft.api.server.watchdog import Watchdog
 from deskraft.api.spaces.time_zones import keep_zones_noted
 from deskraft.node.asyncio_driver import PROGRAM
-from deskraft.node.backup_locations import check_s3
+from deskraft.node.backup.locations import check_s3
+from deskraft.node.backup.schedule import ScheduledBackups
 from deskraft.node.config.cluster_file import Config, joined
 from deskraft.node.config.delivery import with_passwords
 from deskraft.node.config.keyring import Keyring, SecretError
@@ -55,7 +56,6 @@ from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.heap import trimmed_heap
 from deskraft.node.runtime.machine import prefer_newer_timezone_data
 from deskraft.node.runtime.uncaught_exceptions import fail_on_uncaught, raise_from_task
-from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.storage.loading import Progress
 from deskraft.node.transport.certificates import Certificates
 from deskraft.statemachine.delivery.sinks.model import SinkKind

@@ -17,14 +17,14 @@ from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.read_back import may_read_kiosk_key
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acts_as_staff
-from deskraft.api.core.bodies import Body, EmptyBody, Name
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.now import now_view
 from deskraft.api.spaces.qr_codes import code_of_place, page_address, qr_code
 from deskraft.statemachine.limits import MAX_ID_CHARS, MAX_KIOSK_NAME_CHARS

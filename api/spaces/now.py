@@ -13,12 +13,12 @@ from typing import Literal, NamedTuple
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.assignments import presences
 from deskraft.api.core.local_time import instant_of_cell, local_date, window_of, zone_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired, seats_shown
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.assignments import presences
+from deskraft.api.core.views.serializers import is_retired, seats_shown
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS

@@ -13,13 +13,13 @@ import segno
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import MAX_NAME_CHARACTERS
-from deskraft.api.core.endpoint import Parameter
-from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.bodies import MAX_NAME_CHARACTERS
+from deskraft.api.core.routing.endpoint import Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.wire.door import QrCodeView
 
 MAX_REMEMBERED_CODES = 1_024  # beyond it: QR codes are regenerated

@@ -8,7 +8,7 @@ import time
 from datetime import timedelta, timezone
 
 from deskraft.api.core.local_time import UnknownZoneError, instant_of_cell, zone_of
-from deskraft.api.core.pacing import paced
+from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
 from deskraft.node.runtime.timers import until_next

@@ -9,10 +9,10 @@ from pathlib import Path
 
 from deskraft.migration import files0
 from deskraft.migration.convert import convert
+from deskraft.node.backup.verify import Examined, examine_backup
 from deskraft.node.errors import StorageError
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.verify import Examined, examine_backup
 
 
 @contextmanager

@@ -21,9 +21,9 @@ from deskraft.offline.options import (
 from deskraft.offline.verify import print_reports
 
 if TYPE_CHECKING:
+    from deskraft.node.backup.recovery import Survivor
     from deskraft.node.config.cluster_file import Config
     from deskraft.node.failed_steps import Position
-    from deskraft.node.storage.recovery import Survivor
 
 
 def _positions(_context: click.Context, _option: click.Parameter, names: tuple[str, ...]) -> set[Position]:
@@ -79,10 +79,10 @@ def recover(
       deskraft cluster recover --from data --skip 4711.0
       deskraft cluster recover --from data/n1 --from /media/saved/n4 --yes
     """
+    from deskraft.node.backup.recovery import UnfitError, best_survivor, refuse_running
+    from deskraft.node.backup.recovery import recover as make_cluster
+    from deskraft.node.backup.skipping import interrupting_hangs
     from deskraft.node.errors import StorageError
-    from deskraft.node.storage.recovery import UnfitError, best_survivor, refuse_running
-    from deskraft.node.storage.recovery import recover as make_cluster
-    from deskraft.node.storage.skipping import interrupting_hangs
 
     if skip and resume:
         raise click.UsageError("--skip cannot be combined with --resume")
@@ -146,7 +146,7 @@ def _refuse_running(config: Config, recorded: Iterable[str]) -> None:
 
 
 def _summary(survivor: Survivor) -> dict[str, object]:
-    from deskraft.node.storage.skipping import suspended, version_needed
+    from deskraft.node.backup.skipping import suspended, version_needed
 
     return {
         "survivor": survivor.node_id,
@@ -195,7 +195,7 @@ def _describe_effects(survivor: Survivor) -> str:
 
 
 def _describe_steps(survivor: Survivor) -> Iterator[str]:
-    from deskraft.node.storage.skipping import suspended, version_needed
+    from deskraft.node.backup.skipping import suspended, version_needed
 
     yield from (f"SKIPPED: {failure}" for failure in survivor.skipped)
     yield from (f"RESUMED: {what}" for what in survivor.resumed)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 @contextmanager
 def _backup_file(source: str, config_path: Path) -> Iterator[Path]:
     """The file itself, or a temporary copy of the named or newest backup in a directory or bucket. Raises StorageError or OSError."""
-    from deskraft.node.backup_locations import location_of, newest_in
+    from deskraft.node.backup.locations import location_of, newest_in
     from deskraft.node.config.backups import S3_SCHEME
     from deskraft.node.errors import StorageError
 
@@ -104,7 +104,7 @@ def restore(
                     "If init was never run, pass the secret file from the time of the backup: --secret-file FILE"
                 )
             if config is None:
-                from deskraft.node import restore_drill
+                from deskraft.node.backup import restore_drill
 
                 report_and_check([restore_drill.drill(path, key)])
                 return

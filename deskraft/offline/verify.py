@@ -19,7 +19,7 @@ from deskraft.offline.options import (
 )
 
 if TYPE_CHECKING:
-    from deskraft.node.storage.verify import Examined
+    from deskraft.node.backup.verify import Examined
 
 
 @click.command()
@@ -60,9 +60,9 @@ def verify(
     if path is None and data_dir is None:
         verify_members()
         return
+    from deskraft.node.backup.verify import Examined, examine_backup, examine_directories
     from deskraft.node.errors import StorageError
     from deskraft.node.storage.backup import is_format_0
-    from deskraft.node.storage.verify import Examined, examine_backup, examine_directories
 
     if data_dir is not None:
         folders = data_directories(data_dir)

@@ -26,7 +26,7 @@ from deskraft.node.config.yaml_source import (
     take_text,
     take_whole,
 )
-from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 
 Security = Literal["none", "starttls", "tls"]

@@ -21,7 +21,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from deskraft.node.delivery.monthly_report import month_at
+from deskraft.node.delivery.mail.monthly_report import month_at
 from deskraft.node.delivery.security_stream import (
     SECURITY_KINDS,
     has_record,

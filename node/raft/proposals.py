@@ -32,7 +32,7 @@ from deskraft.statemachine.state import Applied
 MAX_PENDING = 8_192  # commands of this node's own clients; beyond: overloaded
 MAX_QUEUED = 32_768  # commands waiting on the leader; beyond: overloaded
 MAX_QUEUED_BYTES = 32 << 20
-# Well below what a request may take (`api.core.dispatcher`), and below the time in which a leader that hands over must have emptied its queue.
+# Well below what a request may take (`api.core.routing.dispatcher`), and below the time in which a leader that hands over must empty its queue.
 MAX_QUEUED_SECONDS = 0.5
 MAX_COMMAND_BYTES = 256 << 10
 MAX_BATCH_COMMANDS = 2_048  # beyond it: the rest waits for the next entry

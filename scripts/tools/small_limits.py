@@ -61,7 +61,7 @@ CHUNKS: Final[Mapping[str, tuple[int, ...]]] = {
         500,
         1_000,
     ),
-    "deskraft.statemachine.store.bookings.MAX_DAY_TUPLE": SIZES,
+    "deskraft.statemachine.booking.bookings.store.MAX_DAY_TUPLE": SIZES,
     "deskraft.statemachine.store.timers.STALE_DUES_KEPT": SIZES,
     "deskraft.statemachine.store.expiry_queue.STALE_ENDS_KEPT": SIZES,
 }

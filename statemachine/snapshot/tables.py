@@ -15,6 +15,7 @@ from msgspec import Raw
 from msgspec.msgpack import Decoder
 from msgspec.structs import force_setattr, replace
 
+from deskraft.statemachine.accounts.audit.store import AuditRecord
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.accounts.deletion.model import LapseSweep, UnusedAccount
 from deskraft.statemachine.accounts.factors.model import UserFactors
@@ -35,6 +36,7 @@ from deskraft.statemachine.booking.approval.held_places import held_besides, occ
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.assignments.model import Assignment, AssignmentZone
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingChange, BookingDetails
+from deskraft.statemachine.booking.bookings.store import intern_fields
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
 from deskraft.statemachine.booking.rooms.model import Meeting
@@ -47,6 +49,7 @@ from deskraft.statemachine.delivery.address_consent.model import CodesAsked, Dec
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed
 from deskraft.statemachine.delivery.mail_texts.model import MailText
 from deskraft.statemachine.delivery.notifications.model import Burst, Notifications, Reminder
+from deskraft.statemachine.delivery.notifications.store import burst_name
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
 from deskraft.statemachine.event_log import FeedRow
@@ -65,8 +68,6 @@ from deskraft.statemachine.spaces.spaces.model import (
     named_groups,
 )
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
-from deskraft.statemachine.store.audit_log import AuditRecord
-from deskraft.statemachine.store.bookings import intern_fields
 from deskraft.statemachine.store.frozen_view import (
     FrozenTable,
     listed,
@@ -76,7 +77,6 @@ from deskraft.statemachine.store.frozen_view import (
     records,
     sessions,
 )
-from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.pre_images import PreImages
 from deskraft.statemachine.store.tables import Tables, key_name
 

@@ -22,7 +22,7 @@ from itertools import chain, islice
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from deskraft.statemachine.accounts.sessions.model import Session
-from deskraft.statemachine.store.accounts import AccountStore
+from deskraft.statemachine.accounts.store import AccountStore
 from deskraft.statemachine.store.paged_list import RUN_ITEMS, Pages, SplicedPages, View
 
 Row = TypeVar("Row")

@@ -13,11 +13,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, compress, islice
 
+from deskraft.statemachine.booking.assignments.store import AssignmentStore
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_SEATS_EXAMINED
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Outage, Space
-from deskraft.statemachine.store.assignments import AssignmentStore
 from deskraft.statemachine.store.interning import intern_number
 from deskraft.statemachine.store.recent_occupancy import OccupancyHistory
 from deskraft.statemachine.store.scan_meter import ScanMeter

@@ -13,14 +13,25 @@ from __future__ import annotations
 from collections.abc import Iterable
 from sys import maxsize
 
+from deskraft.statemachine.accounts.audit.store import AuditLog
+from deskraft.statemachine.accounts.registration.store import RegistrationStore
+from deskraft.statemachine.accounts.security_log.store import SecurityLog
+from deskraft.statemachine.accounts.sso.store import SsoStore
+from deskraft.statemachine.accounts.store import AccountStore
 from deskraft.statemachine.archive.store import ArchiveStore, Positions
+from deskraft.statemachine.booking.approval.store import RequestStore
 from deskraft.statemachine.booking.bookings.alternatives import Finder
+from deskraft.statemachine.booking.bookings.store import BookingStore
+from deskraft.statemachine.booking.checkin.store import CheckInStore
 from deskraft.statemachine.booking.passes.store import PassStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
+from deskraft.statemachine.booking.waitlist.store import WaitlistStore
 from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.cluster.keys.model import DataKey, SigningKey
 from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.delivery.notifications.store import NotificationStore
+from deskraft.statemachine.delivery.sinks.store import OutboxStore
 from deskraft.statemachine.event_log import EventLog
 from deskraft.statemachine.keys import day_name, keep_class, key_name
 from deskraft.statemachine.limits import (
@@ -29,30 +40,19 @@ from deskraft.statemachine.limits import (
     EXPIRED_SESSIONS_PER_ENTRY,
 )
 from deskraft.statemachine.spaces.inventory.model import DELETION_VERSION, NeverBooked
+from deskraft.statemachine.spaces.inventory.store import NeverBookedStore
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
+from deskraft.statemachine.spaces.spaces.pending_store import PendingChangeStore
+from deskraft.statemachine.spaces.spaces.store import SpaceStore
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.steps import Steps
-from deskraft.statemachine.store.accounts import AccountStore
-from deskraft.statemachine.store.audit_log import AuditLog
-from deskraft.statemachine.store.bookings import BookingStore
-from deskraft.statemachine.store.check_ins import CheckInStore
 from deskraft.statemachine.store.discarded import Discarded
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.last_changes import LastChanges
-from deskraft.statemachine.store.never_booked import NeverBookedStore
-from deskraft.statemachine.store.notifications import NotificationStore
 from deskraft.statemachine.store.occupancy import Occupancy
-from deskraft.statemachine.store.outbox import OutboxStore
-from deskraft.statemachine.store.pending_changes import PendingChangeStore
 from deskraft.statemachine.store.pre_images import LivingViews
-from deskraft.statemachine.store.registration import RegistrationStore
-from deskraft.statemachine.store.requests import RequestStore
 from deskraft.statemachine.store.scan_meter import ScanMeter
-from deskraft.statemachine.store.security_log import SecurityLog
-from deskraft.statemachine.store.spaces import SpaceStore
-from deskraft.statemachine.store.sso import SsoStore
 from deskraft.statemachine.store.timers import Timers
-from deskraft.statemachine.store.waitlist import WaitlistStore
 from deskraft.statemachine.versions import VERSIONS
 
 __all__ = ["DIGEST_BYTES", "ApplyContext", "Tables", "day_name", "keep_class", "key_name"]

@@ -18,10 +18,10 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.password_hashing import Cost
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import AccessTokens
-from deskraft.api.core.aiohttp_server import ApiRunner
-from deskraft.api.core.dispatcher import Dispatcher
-from deskraft.api.core.openapi import problems_of
 from deskraft.api.core.problems import MEDIA_TYPE, TYPE_PREFIX
+from deskraft.api.core.routing.dispatcher import Dispatcher
+from deskraft.api.core.routing.openapi import problems_of
+from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.server.bootstrap import bootstrap_command
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress

@@ -15,9 +15,9 @@ from aiohttp.test_utils import TestClient
 from aiohttp.web_runner import BaseRunner
 
 from deskraft.api.app import SERVICES, build_app
-from deskraft.api.core import access_log
-from deskraft.api.core.access_log import AccessLogger
-from deskraft.api.core.aiohttp_server import ApiRunner
+from deskraft.api.core.transport import access_log
+from deskraft.api.core.transport.access_log import AccessLogger
+from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.node.config.web import AccessLogKind, WebConfig
 from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica

@@ -19,8 +19,8 @@ from aiohttp import web
 
 from deskraft.api.app import build_app
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core import aiohttp_internals, responses
-from deskraft.api.core.aiohttp_server import ApiRunner
+from deskraft.api.core.transport import aiohttp_internals, responses
+from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.node.archive.fair_queue import CALLER
 from tests.api.conftest import CONFIG, SECRET, Node
 from tests.api.fake_replica import FakeReplica

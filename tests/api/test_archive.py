@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from deskraft.api.booking.bookings import routes as bookings
-from deskraft.api.core.content import ResponseCache
 from deskraft.api.core.json_encoding import encode
-from deskraft.api.core.serializers import BookingTexts, booking_view
+from deskraft.api.core.transport.content import ResponseCache
+from deskraft.api.core.views.serializers import BookingTexts, booking_view
 from deskraft.client._async_client import Client
 from deskraft.node.archive import newest, reader, segments
-from deskraft.node.delivery.monthly_report import report_of
+from deskraft.node.delivery.mail.monthly_report import report_of
 from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.small_limits import limited

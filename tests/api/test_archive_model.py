@@ -14,7 +14,7 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from deskraft.node.archive.index import Index
-from deskraft.node.delivery.monthly_report import report_of
+from deskraft.node.delivery.mail.monthly_report import report_of
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.protocol import encode_batch

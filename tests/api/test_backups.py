@@ -12,12 +12,12 @@ from deskraft.api.cluster import backups as served
 from deskraft.client._async_client import Client
 from deskraft.client.backups import fetch
 from deskraft.client.errors import DeskraftError, NoNodeAnswers
+from deskraft.node.backup.verify import examine_backup
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import UnavailableError
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.backup_secret import key_for
-from deskraft.node.storage.verify import examine_backup
 from tests.api.conftest import SECRET, SECRET_LINE, Node, expect_problem
 
 PATH = "/api/v1/cluster/backup"

@@ -9,7 +9,7 @@ import pytest
 from aiohttp.test_utils import TestClient, make_mocked_request
 
 from deskraft.api.app import build_app
-from deskraft.api.core.client_address import Client, client_of
+from deskraft.api.core.transport.client_address import Client, client_of
 from deskraft.node.config.web import WebConfig
 from tests.api.conftest import CHEAP, CONFIG, SECRET, _Server, bootstrap_cluster, expect_problem
 from tests.api.fake_replica import FakeReplica

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from deskraft.node.delivery.mail_content import about
+from deskraft.node.delivery.mail.content import about
 from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, RequestsWaiting
 from deskraft.statemachine.limits import BURST_MS
 from tests.api.conftest import Node, expect_problem

@@ -12,9 +12,9 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from deskraft.api.app import API_ROUTES, SERVICES, dispatcher_of
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.endpoint import Deprecation, Endpoint
-from deskraft.api.core.openapi import document, operation_id
-from deskraft.api.core.responses import json_response
+from deskraft.api.core.routing.endpoint import Deprecation, Endpoint
+from deskraft.api.core.routing.openapi import document, operation_id
+from deskraft.api.core.transport.responses import json_response
 from deskraft.statemachine.store import idempotency
 from deskraft.wire.cluster import LiveView
 from tests.api.conftest import Node, expect_problem

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from deskraft.api.core.deadlines import Deadline, Deadlines
+from deskraft.api.core.transport.deadlines import Deadline, Deadlines
 
 SECONDS = 0.05
 

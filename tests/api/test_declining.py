@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from deskraft.node.delivery.address_confirmation import RefusalLinks
+from deskraft.node.delivery.mail.address_confirmation import RefusalLinks
 from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS
 from tests.api.conftest import SECRET, Node, expect_problem
 

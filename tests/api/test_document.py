@@ -11,11 +11,12 @@ import pytest
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from deskraft.api.app import API_ROUTES
-from deskraft.api.core import openapi_examples, problems
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.endpoint import Endpoint
-from deskraft.api.core.json_body import decode_body
-from deskraft.api.core.openapi import document, operation_id
+from deskraft.api.core import problems
+from deskraft.api.core.routing import openapi_examples
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import Endpoint
+from deskraft.api.core.routing.json_body import decode_body
+from deskraft.api.core.routing.openapi import document, operation_id
 from tests.api.conftest import Node
 
 DOCUMENT: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(document(API_ROUTES, "test")))

@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from deskraft.api.app import API_ROUTES
-from deskraft.api.core import fingerprints
-from deskraft.api.core.json_body import decode_body
+from deskraft.api.core.routing import fingerprints
+from deskraft.api.core.routing.json_body import decode_body
 from tests.api.conftest import SECRET, expect_problem
 
 PATH = "/api/v1/bookings"

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.core import pacing
+from deskraft.api.core.transport import pacing
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_events import STREAM, listen
 

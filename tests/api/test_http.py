@@ -26,10 +26,10 @@ from aiohttp.test_utils import TestClient, TestServer
 from deskraft.api.app import API_ROUTES, SERVICES, build_app, metrics_app
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import MemberTokens
-from deskraft.api.core import aiohttp_server
-from deskraft.api.core.aiohttp_server import UNREAD_SECONDS, ApiRunner, _Server
-from deskraft.api.core.endpoint import MAX_BODY_BYTES
 from deskraft.api.core.problems import KINDS
+from deskraft.api.core.routing.endpoint import MAX_BODY_BYTES
+from deskraft.api.core.transport import aiohttp_server
+from deskraft.api.core.transport.aiohttp_server import UNREAD_SECONDS, ApiRunner, _Server
 from deskraft.node.config.web import WebConfig
 from deskraft.node.replica import (
     DiskFullError,

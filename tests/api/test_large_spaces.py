@@ -10,7 +10,7 @@ import pytest
 from deskraft.api.booking import suggestions
 from deskraft.api.booking.reports import utilisation_tally
 from deskraft.api.booking.seat_order import SeatOrders
-from deskraft.api.core.content import Content, JoinedContent, ResponseCache
+from deskraft.api.core.transport.content import Content, JoinedContent, ResponseCache
 from deskraft.api.spaces.spaces import availability, reader_limits
 from deskraft.api.spaces.spaces.availability import BLOCK_SEATS, DayPage, DayPages
 from tests.api.conftest import Node

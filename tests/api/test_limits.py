@@ -10,9 +10,9 @@ import pytest
 from aiohttp import web
 
 from deskraft.api.app import SERVICES, build_app
-from deskraft.api.core import rate_limit
-from deskraft.api.core.aiohttp_server import ApiRunner
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport import rate_limit
+from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.config.web import RateLimit, WebConfig
 from tests.api.conftest import CONFIG, SECRET, Node, expect_problem

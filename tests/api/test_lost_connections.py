@@ -14,7 +14,7 @@ import pytest
 import uvloop
 
 from deskraft.api.app import SERVICES, build_app
-from deskraft.api.core.aiohttp_server import ApiRunner, TlsSite
+from deskraft.api.core.transport.aiohttp_server import ApiRunner, TlsSite
 from deskraft.node.config.authority import Authority
 from deskraft.node.config.tls import TlsConfig
 from deskraft.node.transport.certificates import Certificates, trusting

@@ -6,8 +6,8 @@ from typing import Any, get_args
 
 import pytest
 
-from deskraft.node.delivery.mail_content import about
-from deskraft.node.delivery.mail_templates import filled, validate_template
+from deskraft.node.delivery.mail.content import about
+from deskraft.node.delivery.mail.templates import filled, validate_template
 from deskraft.statemachine.booking.bookings.model import SeatBooked
 from deskraft.statemachine.delivery.mail_texts.model import TextKind
 from deskraft.statemachine.state import restore

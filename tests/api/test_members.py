@@ -10,8 +10,8 @@ from aiohttp import ClientResponse
 
 from deskraft.api.cluster import upgrades
 from deskraft.api.cluster.members import routes as members
-from deskraft.api.core.cors import MIN_REFRESH_SECONDS
-from deskraft.api.core.openapi import document
+from deskraft.api.core.routing.openapi import document
+from deskraft.api.core.transport.cors import MIN_REFRESH_SECONDS
 from deskraft.node.raft.membership import MAX_MEMBERS, MAX_VOTERS, Change, MemberEntry
 from deskraft.node.replica import ChangeRefusedError, ChangeResult, OutcomeUnknownError, UnavailableError
 from deskraft.statemachine.versions import VERSION
@@ -236,8 +236,8 @@ async def test_every_decision_is_one_line_of_the_log(node: Node, caplog: pytest.
 
 async def test_pages_of_new_members_are_let_in(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     """CORS and the page's policy follow the cluster's record, not cluster.yml."""
-    monkeypatch.setattr("deskraft.api.core.cors.MIN_REFRESH_SECONDS", 0.0)
-    monkeypatch.setattr("deskraft.api.core.cors.REFRESH_EVERY_SECONDS", 0.0)
+    monkeypatch.setattr("deskraft.api.core.transport.cors.MIN_REFRESH_SECONDS", 0.0)
+    monkeypatch.setattr("deskraft.api.core.transport.cors.REFRESH_EVERY_SECONDS", 0.0)
     allowed = "Access-Control-Allow-Origin"
     origin = "http://localhost:8004"
     assert allowed not in (await node.get("/livez", Origin=origin)).headers

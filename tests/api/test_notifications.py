@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from deskraft.node.delivery.address_confirmation import AddressCodes
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes
 from deskraft.statemachine.limits import MAX_ADDRESSES_PER_DAY, MAX_REMIND_MINUTES
 from tests.api.conftest import SECRET, Node, expect_problem
 

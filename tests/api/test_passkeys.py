@@ -13,7 +13,7 @@ from webauthn.helpers import bytes_to_base64url as text
 from webauthn.helpers import encode_cbor
 
 from deskraft.api.app import SERVICES
-from deskraft.api.core.cors import Origins
+from deskraft.api.core.transport.cors import Origins
 from tests.api.conftest import CONFIG, PASSWORD, Node, expect_problem
 from tests.api.identity_provider import SSO, Visitor, identity_provider
 from tests.api.test_factors import AUTH, ME, USERS, read_response, ticket_of

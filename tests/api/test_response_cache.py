@@ -12,8 +12,8 @@ import pytest
 from deskraft.api.app import SERVICES
 from deskraft.api.auth.services import Services
 from deskraft.api.auth.tokens import AccessTokens
-from deskraft.api.core.content import Content, ResponseCache
-from deskraft.api.core.serializers import BookingTexts
+from deskraft.api.core.transport.content import Content, ResponseCache
+from deskraft.api.core.views.serializers import BookingTexts
 from deskraft.api.spaces.spaces.availability import DayPage, DayPages
 from deskraft.statemachine.store import last_changes
 from deskraft.statemachine.store.last_changes import LastChanges

@@ -6,8 +6,8 @@ from dataclasses import replace
 from aiohttp.test_utils import make_mocked_request
 
 from deskraft.api.app import API_ROUTES, routes_of
-from deskraft.api.core.openapi import problems_of
-from deskraft.api.core.openapi_examples import PATHS
+from deskraft.api.core.routing.openapi import problems_of
+from deskraft.api.core.routing.openapi_examples import PATHS
 
 ALL_ROUTES = routes_of("test", bundled=False)
 

@@ -167,7 +167,7 @@ async def test_nothing_is_written_after_the_answer_unless_in_a_flood(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("deskraft.api.auth.failures.FLUSH_SECONDS", 3600)
-    monkeypatch.setattr("deskraft.api.core.dispatcher.SIDE_WRITE_SECONDS", 3600)
+    monkeypatch.setattr("deskraft.api.core.routing.dispatcher.SIDE_WRITE_SECONDS", 3600)
     form = form_of(await make(node, await node.user(), "bookings:read"))
     state, node.replica.hang_seconds = node.replica.state, 0.01
     assert (await node.client.post(GRANT, data=form)).ok

@@ -9,9 +9,9 @@ from datetime import datetime
 
 import pytest
 
-from deskraft.api.core.json_body import INVISIBLE
 from deskraft.api.core.local_time import cell_of_instant
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.json_body import INVISIBLE
 from deskraft.api.core.uuid7 import uuid7
 from tests.api.conftest import Node, expect_problem
 

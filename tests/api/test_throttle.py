@@ -8,8 +8,8 @@ import pytest
 
 from deskraft.api.auth import login_throttle
 from deskraft.api.auth.login_throttle import DeviceTokens, LoginThrottle
-from deskraft.api.core.client_address import network_of
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport.client_address import network_of
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.replica import OutcomeUnknownError, UnavailableError

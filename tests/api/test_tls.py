@@ -14,7 +14,7 @@ import pytest
 
 from deskraft.api.app import SERVICES, build_app
 from deskraft.api.auth.services import Services
-from deskraft.api.core.aiohttp_server import ApiRunner, TlsSite
+from deskraft.api.core.transport.aiohttp_server import ApiRunner, TlsSite
 from deskraft.node.config.authority import Authority
 from deskraft.node.config.tls import TlsConfig, TlsMode
 from deskraft.node.transport.certificates import Certificate, Certificates, trusting

@@ -3,7 +3,7 @@
 import asyncio
 from collections import Counter
 
-from deskraft.api.core.write_slices import WriteSlices
+from deskraft.api.core.transport.write_slices import WriteSlices
 from deskraft.node.replica import OverloadedError
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.async_api import expect
 
-from deskraft.node.delivery.address_confirmation import RefusalLinks
+from deskraft.node.delivery.mail.address_confirmation import RefusalLinks
 from tests.api.conftest import SECRET, Node
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen

@@ -20,7 +20,7 @@ import click
 import pytest
 
 from deskraft.api.app import API_ROUTES
-from deskraft.api.core.openapi import document
+from deskraft.api.core.routing.openapi import document
 from deskraft.client import _async_client, _sync_client
 from deskraft.client.accounts import BlockingPeople, OwnLimits, People
 from deskraft.client.admin.admin_spaces import BlockingPremises, Premises

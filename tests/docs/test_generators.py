@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from deskraft.api.app import API_ROUTES
-from deskraft.api.core.openapi import document
+from deskraft.api.core.routing.openapi import document
 from scripts.tools.cluster.cluster import running_cluster
 
 PYTHON_GENERATOR = "openapi-python-client>=0.29,<0.30"

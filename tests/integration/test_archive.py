@@ -15,13 +15,13 @@ import pytest
 from deskraft.client._async_client import Client
 from deskraft.node.archive.index import owner_key
 from deskraft.node.archive.segments import name_of
+from deskraft.node.backup.recovery import best_survivor, recover
+from deskraft.node.backup.restore_drill import drill
+from deskraft.node.backup.verify import examine_directories, examine_directory
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.restore_drill import drill
 from deskraft.node.storage.backup import restore_cluster
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.recovery import best_survivor, recover
-from deskraft.node.storage.verify import examine_directories, examine_directory
 from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import (

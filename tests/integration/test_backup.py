@@ -13,10 +13,10 @@ import pytest
 
 from deskraft.client._async_client import Client
 from deskraft.client.receipts import compare
+from deskraft.node.backup.verify import examine_backup
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
-from deskraft.node.storage.verify import examine_backup
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, ended, running_cluster
 
 COMMAND_SECONDS = 60

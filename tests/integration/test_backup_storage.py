@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from deskraft.node.backup_locations import Bucket, backups_in
+from deskraft.node.backup.locations import Bucket, backups_in
 from deskraft.node.config.backups import S3Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError

@@ -10,12 +10,12 @@ from deskraft.client._async_client import Client
 from deskraft.client.backups import fetch
 from deskraft.client.errors import DeskraftError, Refused
 from deskraft.node.archive.segments import name_of
+from deskraft.node.backup.recovery import best_survivor, recover
+from deskraft.node.backup.restore_drill import drill
+from deskraft.node.backup.verify import examine_directories
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.restore_drill import drill
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.recovery import best_survivor, recover
-from deskraft.node.storage.verify import examine_directories
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from tests.integration.test_archive import WAIT_SECONDS, metric_reaches

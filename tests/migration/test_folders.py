@@ -15,10 +15,10 @@ import pytest
 
 from deskraft.migration import files0, rules0
 from deskraft.migration.convert import convert
+from deskraft.node.backup.verify import Examined, examine_files
 from deskraft.node.raft.log import NO_OP, RaftLog
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.verify import Examined, examine_files
 from deskraft.node.storage.wal import SEGMENT_BYTES
 from tests.migration.recorded import ANSWERS, BACKUP, deskraft, migrate, unpack
 

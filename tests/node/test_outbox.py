@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from deskraft.node.delivery import sink_scheduler as dispatch_module
 from deskraft.node.delivery.cloudevents import to_public_event
-from deskraft.node.delivery.monthly_report import month_at
+from deskraft.node.delivery.mail.monthly_report import month_at
 from deskraft.node.delivery.outbox import Abandon, Outbox
 from deskraft.node.delivery.sink_scheduler import LAZY_EVENTS, MAX_AHEAD, MAX_ATTEMPTS, MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Rejected, Result, Retry

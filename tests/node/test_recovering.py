@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 
 from deskraft.node.archive import segments
+from deskraft.node.backup import recovery
+from deskraft.node.backup.recovery import UnfitError, best_survivor
+from deskraft.node.backup.verify import examine_directories
 from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, check_admission
-from deskraft.node.storage import recovery
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
-from deskraft.node.storage.recovery import UnfitError, best_survivor
-from deskraft.node.storage.verify import examine_directories
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from tests.node.test_verification import SEATS, SEGMENT_BYTES, Member, contents, flip, opened

@@ -7,18 +7,18 @@ from pathlib import Path
 
 import pytest
 
-from deskraft.node import scheduled_backups
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.node.backup_locations import Folder, newest_in
+from deskraft.node.backup import schedule as scheduled_backups
+from deskraft.node.backup.locations import Folder, newest_in
+from deskraft.node.backup.schedule import ScheduledBackups
+from deskraft.node.backup.verify import examine_backup
 from deskraft.node.config.backups import S3Config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
-from deskraft.node.scheduled_backups import ScheduledBackups
 from deskraft.node.storage.backup import BackupHead
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.backup_secret import key_for
-from deskraft.node.storage.verify import examine_backup
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from deskraft.statemachine.state import FrozenState, State
 from scripts.tools.model.builders import World

@@ -7,17 +7,19 @@ import time
 import pytest
 from msgspec.structs import replace
 
+from deskraft.node.backup import recovery, skipping
+from deskraft.node.backup.recovery import UnfitError, best_survivor
+from deskraft.node.backup.verify import examine_directories, examine_directory
 from deskraft.node.failed_steps import current_step
-from deskraft.node.storage import recovery, skipping, snapshot_files
+from deskraft.node.storage import snapshot_files
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
-from deskraft.node.storage.recovery import UnfitError, best_survivor
-from deskraft.node.storage.verify import examine_directories, examine_directory
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.booking.bookings import rules as bookings
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
+from deskraft.statemachine.booking.waitlist.store import WaitlistStore
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.sinks import rules as sinks
 from deskraft.statemachine.event_log import EventLog
@@ -25,7 +27,6 @@ from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import REGISTERED
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
-from deskraft.statemachine.store.waitlist import WaitlistStore
 from deskraft.statemachine.versions import VERSIONS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
 from tests.node.test_recovering import config

@@ -12,6 +12,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec import structs
 
+from deskraft.node.backup.verify import (
+    Examined,
+    examine_backup,
+    examine_directories,
+    examine_directory,
+    faults_of_state,
+)
 from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import (
@@ -30,13 +37,6 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
-from deskraft.node.storage.verify import (
-    Examined,
-    examine_backup,
-    examine_directories,
-    examine_directory,
-    faults_of_state,
-)
 from deskraft.node.storage.wal import SECTOR_BYTES, SECTOR_MARK
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, encode_batch

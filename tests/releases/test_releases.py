@@ -13,10 +13,10 @@ import msgspec
 import pytest
 
 from deskraft.node.asyncio_driver import WIRE_TYPES
+from deskraft.node.backup.verify import examine_directory
 from deskraft.node.raft import messages as m
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.verify import examine_directory
 from deskraft.statemachine.rules_fingerprint import schemas
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.members.harness import real_clock_afterwards

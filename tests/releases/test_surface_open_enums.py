@@ -3,7 +3,7 @@
 import msgspec
 
 from deskraft.api.app import API_ROUTES
-from deskraft.api.core.openapi import document
+from deskraft.api.core.routing.openapi import document
 from deskraft.client.models import Member, SeatDay
 
 

@@ -8,7 +8,7 @@ from typing import get_args
 import pytest
 
 from deskraft.api.app import API_ROUTES
-from deskraft.api.core import pacing
+from deskraft.api.core.transport import pacing
 from deskraft.api.delivery.calendars import icalendar
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.protocol import Command

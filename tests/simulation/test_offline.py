@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from deskraft.node.archive import segments
+from deskraft.node.backup.verify import examine_backup, examine_directories, examine_directory
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.storage import backup, data_directory
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.verify import examine_backup, examine_directories, examine_directory
 from scripts.tools.simulator.archive import ARCHIVES_SOON, Archives
 from scripts.tools.simulator.disk import SimDisk
 from scripts.tools.simulator.settings import Settings

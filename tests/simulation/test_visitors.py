@@ -21,6 +21,6 @@ def test_every_promise_is_kept() -> None:
 
 @pytest.mark.nightly
 def test_a_flow_that_works_twice_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("deskraft.statemachine.store.sso.SsoStore.use", lambda *_: None)
+    monkeypatch.setattr("deskraft.statemachine.accounts.sso.store.SsoStore.use", lambda *_: None)
     with pytest.raises(ViolationError, match="a flow that was used"):
         World(0, SETTINGS).run()

@@ -8,7 +8,7 @@ import pytest
 
 from deskraft.node.raft.core import Core
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.store.bookings import BookingStore
+from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays
 from scripts.tools.members.virtual import ViolationError

@@ -5,6 +5,7 @@ import pytest
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.booking import decision
+from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
@@ -12,7 +13,6 @@ from deskraft.statemachine.dispatch import RULES
 from deskraft.statemachine.protocol import encode_batch
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import restore
-from deskraft.statemachine.store.bookings import BookingStore
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.benchmarks.worst import accounts, charges
 from scripts.tools.benchmarks.worst.office import GENEROUS, REGULAR, SPACE, Office, cell

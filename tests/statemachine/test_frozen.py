@@ -13,12 +13,12 @@ from hypothesis import strategies as st
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
+from deskraft.statemachine.accounts.store import AccountStore
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.store import MAX_DAY_TUPLE, BookingStore
 from deskraft.statemachine.snapshot import codec
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.store import frozen_view, paged_list
-from deskraft.statemachine.store.accounts import AccountStore
-from deskraft.statemachine.store.bookings import MAX_DAY_TUPLE, BookingStore
 from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.pre_images import LivingViews
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, TODAY, World, new_space

@@ -8,10 +8,10 @@ from typing import get_args
 import pytest
 
 from deskraft.statemachine.archive.rows import booking_of, decode_personal
+from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.state import Applied, State, restore
-from deskraft.statemachine.store.bookings import BookingStore
 from scripts.tools.model.builders import DAY_MS
 from scripts.tools.model.derived import differences
 from scripts.tools.model.fuzzer import Fuzzer

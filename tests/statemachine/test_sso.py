@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.sso import model as sso
+from deskraft.statemachine.accounts.sso import store
 from deskraft.statemachine.accounts.sso.model import SsoCommand
 from deskraft.statemachine.accounts.sso_settings.model import (
     Provider,
@@ -25,7 +26,6 @@ from deskraft.statemachine.accounts.users.model import EraseAccount, ResetPasswo
 from deskraft.statemachine.accounts.users.rules import is_active_administrator
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.store import sso as store
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences

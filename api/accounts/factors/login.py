@@ -18,10 +18,10 @@ from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.pending_login import PENDING_MS, PendingLogIn
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import idle_ms
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.accounts.factors.checks import is_valid, next_code_ms
 from deskraft.statemachine.accounts.factors.model import PasskeyLogIn, StepUp, UserFactors

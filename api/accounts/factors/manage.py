@@ -16,10 +16,10 @@ from deskraft.api.accounts.users.schemas import GivenPassword
 from deskraft.api.auth import tickets
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.spaces.qr_codes import qr_code
 from deskraft.statemachine.accounts.factors.checks import is_required
 from deskraft.statemachine.accounts.factors.model import (

@@ -9,15 +9,15 @@ from aiohttp import web
 from deskraft.api.accounts.security_log.views import security_view
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, text_parameter
-from deskraft.api.core.http_context import MAX_INDEX_DIGITS
 from deskraft.api.core.json_encoding import encode_lines
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import content_response, empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, text_parameter
+from deskraft.api.core.routing.http_context import MAX_INDEX_DIGITS
+from deskraft.api.core.routing.paging import AFTER, EXPORTED_RECORDS, MAX_SCANNED, NDJSON, next_link
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import content_response, empty_response, json_response
 from deskraft.statemachine.accounts.security_log.model import DisownRecord
 from deskraft.statemachine.limits import SECURITY_LOG_DAYS
 from deskraft.statemachine.state import State

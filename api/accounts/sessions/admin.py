@@ -9,9 +9,9 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
-from deskraft.api.core.responses import empty_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response
 from deskraft.statemachine.accounts.users.model import EndAllSessions
 
 

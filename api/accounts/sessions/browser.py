@@ -30,12 +30,12 @@ from deskraft.api.accounts.sessions.schemas import SignInBody
 from deskraft.api.auth.login_throttle import DEVICE_MS
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.endpoint import PAGE_HEADER
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import me_view
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import PAGE_HEADER
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.views.serializers import me_view
 from deskraft.statemachine.accounts.sessions.model import RotateSession, Session
 from deskraft.statemachine.limits import SESSION_MS
 from deskraft.wire.accounts import PageTokenView

@@ -16,9 +16,9 @@ from msgspec import Meta
 
 from deskraft.api.accounts.sessions.browser import access_token_response, refuse_foreign_page, session_cookie
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.wire.accounts import ChallengeView, GrantView, PageTokenView
 
 BIND_MS = 60_000  # after the log-in

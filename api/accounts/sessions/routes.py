@@ -20,14 +20,14 @@ from deskraft.api.auth.pending_login import factor_needed
 from deskraft.api.auth.proof_of_work import require_proof
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tokens import ACCESS_SECONDS, idle_ms
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.openapi_examples import EXAMPLE_ID
-from deskraft.api.core.people import display_name_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import me_view, user_view
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.people import display_name_of
+from deskraft.api.core.views.serializers import me_view, user_view
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.registration.rules import check_registration, is_counted, network_wait_ms

@@ -7,8 +7,8 @@ from typing import Annotated
 from msgspec import Meta
 
 from deskraft.api.auth.proof_of_work import ProvenBody
-from deskraft.api.core.bodies import MAX_SECRET_CHARACTERS, Body
-from deskraft.api.core.people import DisplayName
+from deskraft.api.core.routing.bodies import MAX_SECRET_CHARACTERS, Body
+from deskraft.api.core.views.people import DisplayName
 
 
 class RegisterBody(ProvenBody, frozen=True, omit_defaults=True):

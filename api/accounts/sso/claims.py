@@ -7,10 +7,10 @@ import hashlib
 
 from deskraft.api.accounts.sso.relying_party import Json, SsoError
 from deskraft.api.auth.login_names import canonical_login
-from deskraft.api.core.people import tidy_name
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.views.people import tidy_name
 from deskraft.node.config.oidc_presets import GOOGLE_ISSUER, HOSTED_DOMAIN
-from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.statemachine.accounts.sso.model import Claims
 from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS, MAX_TEXT_CHARS

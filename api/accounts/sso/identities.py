@@ -10,9 +10,9 @@ from deskraft.api.accounts.users.schemas import GivenPassword
 from deskraft.api.auth import tickets
 from deskraft.api.auth.handlers import path_id_or_empty, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.statemachine.accounts.sso.model import UnlinkIdentity
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD
 from deskraft.wire.sso import IdentitiesView, LinkView, ProviderNameView

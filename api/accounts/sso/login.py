@@ -60,10 +60,10 @@ from deskraft.api.auth.tickets import (
     s256,
 )
 from deskraft.api.auth.tokens import ADMINISTRATOR_IDLE_MS, idle_ms
-from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.endpoint import text_parameter
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.endpoint import text_parameter
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.statemachine.accounts.sessions.model import Session

@@ -24,11 +24,11 @@ from deskraft.api.accounts.sso.relying_party import (
 )
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tickets import s256
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.endpoint import text_parameter
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import text_parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response
 from deskraft.statemachine.accounts.sso.model import ProviderLogOut
 
 LOGOUT_EVENT = "http://schemas.openid.net/event/backchannel-logout"

@@ -16,7 +16,7 @@ from deskraft.api.auth import tickets
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.tickets import FLOW_MS, TICKET_MS, Flow, TrialResult, TrialTicket
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response
+from deskraft.api.core.transport.responses import empty_response
 
 audit = logging.getLogger("deskraft.audit")
 

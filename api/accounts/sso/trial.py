@@ -20,10 +20,10 @@ from deskraft.api.auth import tickets
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.services import Services
-from deskraft.api.core.bodies import Body
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.statemachine.accounts.sso.preview import preview
 from deskraft.statemachine.accounts.sso_settings.model import Provider
 from deskraft.wire.sso import LinkView, SsoAccountView, SsoTestView

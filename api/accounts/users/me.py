@@ -26,16 +26,16 @@ from deskraft.api.booking.moves import history_entry_view
 from deskraft.api.booking.passes.views import passes_of
 from deskraft.api.booking.series.routes import record_view
 from deskraft.api.booking.waitlist import waiting_view
-from deskraft.api.core.assignments import assignment_view
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.endpoint import CURSOR
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_view, group_names, policy_view, staff_of, status_at
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import CURSOR
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.views.assignments import assignment_view
+from deskraft.api.core.views.serializers import booking_view, group_names, policy_view, staff_of, status_at
 from deskraft.api.delivery.calendars.routes import feeds_of
 from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view

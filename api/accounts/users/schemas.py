@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.api.spaces.spaces.schemas import PolicyBody
 from deskraft.statemachine.limits import MAX_OWN_POLICIES, MAX_SPACES
 from deskraft.wire.fields import Instant

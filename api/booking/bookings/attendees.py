@@ -8,10 +8,10 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, Name
-from deskraft.api.core.people import tidy_name
 from deskraft.api.core.problems import ApiError
-from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
+from deskraft.api.core.routing.bodies import Body, Name
+from deskraft.api.core.views.people import tidy_name
+from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
 from deskraft.statemachine.booking.rooms.model import Invitations, Invitee
 from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_GUEST_CHARS
 

@@ -13,7 +13,6 @@ from typing import Annotated, NamedTuple
 from msgspec import Meta
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, Name, SlotCount
 from deskraft.api.core.local_time import (
     FIRST_YEAR,
     LAST_YEAR,
@@ -23,6 +22,7 @@ from deskraft.api.core.local_time import (
     parse_date,
 )
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body, Name, SlotCount
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.spaces.spaces.model import Space

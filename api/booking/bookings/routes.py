@@ -22,9 +22,10 @@ from deskraft.api.booking.bookings.attending import SEPARATOR, Page, attended_by
 from deskraft.api.booking.bookings.history import bookings_of_user
 from deskraft.api.booking.bookings.resolve import booking_command
 from deskraft.api.booking.bookings.schemas import BookingBody, ForWhomBody, NoteBody, ReasonBody
-from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body
-from deskraft.api.core.content import FOR_EVER, Content
-from deskraft.api.core.endpoint import (
+from deskraft.api.core.local_time import cell_of_instant, zone_of
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import MAX_NAME_CHARACTERS, Body
+from deskraft.api.core.routing.endpoint import (
     CURSOR,
     DEFAULT_LIMIT,
     FROM,
@@ -37,12 +38,11 @@ from deskraft.api.core.endpoint import (
     choice,
     id_parameter,
 )
-from deskraft.api.core.local_time import cell_of_instant, zone_of
-from deskraft.api.core.paging import next_link
-from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import raw_json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_etag, etag, status_at
+from deskraft.api.core.routing.paging import next_link
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.content import FOR_EVER, Content
+from deskraft.api.core.transport.responses import raw_json_response
+from deskraft.api.core.views.serializers import booking_etag, etag, status_at
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote

@@ -7,7 +7,7 @@ from typing import Annotated
 from msgspec import Meta
 
 from deskraft.api.booking.bookings.attendees import Attendees, GuestLanguage
-from deskraft.api.core.bodies import Body, Name, SlotCount
+from deskraft.api.core.routing.bodies import Body, Name, SlotCount
 from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS, MAX_REASON_CHARS
 from deskraft.wire.fields import Instant
 

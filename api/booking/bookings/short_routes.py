@@ -27,12 +27,12 @@ from deskraft.api.booking.bookings.routes import (
     with_details,
 )
 from deskraft.api.booking.bookings.schemas import BookBody, CancelBody
-from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import cell_of_local
-from deskraft.api.core.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.day_parts import slots_of_part
 from deskraft.api.spaces.spaces.lookup import seat_matches, space_named
 from deskraft.statemachine.booking.bookings.placement import missing_place

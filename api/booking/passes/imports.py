@@ -11,8 +11,8 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.passes.amounts import lot_of, stored_amount
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.errors import shortened
 from deskraft.api.spaces.imports.reader.table import Row

@@ -17,16 +17,16 @@ from deskraft.api.auth.rights import acts_as_staff, acts_for
 from deskraft.api.booking.bookings.resolve import LocalDate
 from deskraft.api.booking.passes.amounts import lot_of, stored_amount
 from deskraft.api.booking.passes.views import accounts_of, balance_view, ledger_page, line_view, passes_of
-from deskraft.api.core.bodies import Body, Name
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter, id_parameter
 from deskraft.api.core.local_time import cell_of_instant, parse_date
-from deskraft.api.core.openapi_examples import EXAMPLE_ID
-from deskraft.api.core.paging import cursor_position, next_link
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import seats_shown, staff_of
+from deskraft.api.core.routing.bodies import Body, Name
+from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, Parameter, id_parameter
+from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.routing.paging import cursor_position, next_link
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.serializers import seats_shown, staff_of
 from deskraft.api.spaces.spaces.reader_limits import trial_place
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE

@@ -7,7 +7,7 @@ from datetime import date
 from itertools import islice
 
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.people import person_view
+from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.booking.passes.model import UNITS, AccountKey, LedgerLine, PassAccount, in_units
 from deskraft.statemachine.limits import MAX_LEDGER_LINES_PER_HOLDER
 from deskraft.statemachine.state import State

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.utilisation import KIND, MAX_REPORT_DAYS, span_of
-from deskraft.api.core.endpoint import SPACE, choice, day_parameter
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.endpoint import SPACE, choice, day_parameter
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
+from deskraft.api.core.transport.responses import json_response
 from deskraft.node.booking_figures import LATER, LEADS, Figures, figures_of
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State

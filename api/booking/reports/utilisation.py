@@ -14,13 +14,13 @@ from aiohttp import web
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.utilisation_tally import HOURS, Count, Tally, tally_of
-from deskraft.api.core.endpoint import Parameter, choice, day_parameter
 from deskraft.api.core.local_time import first_instant, zone_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.endpoint import Parameter, choice, day_parameter
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_figures import Span, minutes_by_group
 from deskraft.statemachine.record import CELL_SECONDS

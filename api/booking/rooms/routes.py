@@ -9,11 +9,11 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.attendees import AttendeesBody, invitations_of
 from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_response
 from deskraft.api.booking.people_search import matching_people
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import staff_of
-from deskraft.api.core.user_filters import SEARCH
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.routing.user_filters import SEARCH
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.accounts.registration.rules import check_registration
 from deskraft.statemachine.accounts.users.model import User

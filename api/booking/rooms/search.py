@@ -11,14 +11,14 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookable import FOR_WHAT, check_room, purpose_of
 from deskraft.api.booking.moves import MOVE_PROBLEMS
 from deskraft.api.booking.suggestions import TIME
-from deskraft.api.core.endpoint import DATE, SPACE, Parameter
-from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import cell_of_local, instant_of_cell, zone_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.endpoint import DATE, SPACE, Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.routes import FITTING, IN_ZONE, WITH_ATTRIBUTES, wanted_in
 from deskraft.statemachine.booking.decision import Violation
 from deskraft.statemachine.limits import MAX_ROOM_CAPACITY

@@ -38,8 +38,6 @@ from deskraft.api.booking.series.recurrence import (
     occurrences,
     parse_rule,
 )
-from deskraft.api.core.bodies import Body, Name, SlotCount
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, choice
 from deskraft.api.core.local_time import (
     cell_of_instant,
     grid_for,
@@ -51,13 +49,15 @@ from deskraft.api.core.local_time import (
     week_of,
     zone_of,
 )
-from deskraft.api.core.openapi_examples import EXAMPLE_ID
-from deskraft.api.core.paging import next_link
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_view, etag, status_at, views_of
+from deskraft.api.core.routing.bodies import Body, Name, SlotCount
+from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT, choice
+from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
+from deskraft.api.core.routing.paging import next_link
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.serializers import booking_view, etag, status_at, views_of
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking, at_its_time

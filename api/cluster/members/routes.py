@@ -21,10 +21,10 @@ from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.cluster.members.schemas import AddMemberBody, ReplaceBody, TransferBody
 from deskraft.api.cluster.recorded_actions import RecordedAction, RecordedTarget, once
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.node.config.cluster_file import member_address
 from deskraft.node.config.yaml_source import ConfigValueError
 from deskraft.node.raft.membership import Change, ChangeKind

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from deskraft.api.core.bodies import MAX_NAME_CHARACTERS, Body, Name
+from deskraft.api.core.routing.bodies import MAX_NAME_CHARACTERS, Body, Name
 
 MAX_ADDRESS_CHARACTERS = 300  # the longest host name, brackets and a port
 

@@ -11,11 +11,11 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
-from deskraft.api.core.endpoint import Deprecation
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import Deprecation
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.delivery.calendars.routes import CalendarBody, open_feed, view_of
 from deskraft.statemachine.delivery.calendars.model import CalendarFeed, CloseCalendar
 from deskraft.wire.accounts import CalendarView

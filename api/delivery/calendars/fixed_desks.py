@@ -7,8 +7,8 @@ from datetime import date
 
 from msgspec.structs import replace
 
-from deskraft.api.core.assignments import presences_at
-from deskraft.api.core.pacing import paced
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.views.assignments import presences_at
 from deskraft.statemachine.booking.assignments.days import within
 from deskraft.statemachine.booking.assignments.model import Assignment
 from deskraft.statemachine.booking.bookings.model import Booking

@@ -19,9 +19,9 @@ from msgspec.structs import replace
 
 from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import bookings_of_user
-from deskraft.api.core.hidden_zones import is_hidden
-from deskraft.api.core.pacing import paced
-from deskraft.api.core.serializers import seats_shown, subject_of
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.views.hidden_zones import is_hidden
+from deskraft.api.core.views.serializers import seats_shown, subject_of
 from deskraft.api.delivery.calendars.fixed_desks import days_of_desks
 from deskraft.node.archive.reader import ANY_TIME, Wanted
 from deskraft.node.delivery.icalendar import content, event_lines, label_of, text

@@ -23,13 +23,13 @@ from deskraft.api.auth.booking_lookup import visible_booking
 from deskraft.api.auth.feed_secrets import hash_of
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody, Name
-from deskraft.api.core.hidden_zones import is_hidden
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import content_response, empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import content_response, empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.hidden_zones import is_hidden
 from deskraft.api.delivery.calendars.icalendar import calendar_of, calendar_of_booking
 from deskraft.node.archive.fair_queue import CALLER
 from deskraft.statemachine.accounts.users.rules import is_blocked

@@ -9,7 +9,7 @@ from __future__ import annotations
 import msgspec
 from msgspec import Struct
 
-from deskraft.api.core.hidden_zones import HiddenZones
+from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.api.delivery.events.hidden_seats import without_hidden
 from deskraft.node.delivery.cloudevents import PublicEvent, cloud_event, place_text, seen_by, to_public_event
 from deskraft.statemachine.event_log import EventLog, EventPosition, LoggedEvent

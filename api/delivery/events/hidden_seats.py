@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.api.core.hidden_zones import HiddenZones
+from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.node.delivery.cloudevents import SEAT_STATE, Data, PublicEvent, Seen, seat_states
 
 _COLLEAGUE_BOOKED = "deskraft.user.colleague-booked"

@@ -22,8 +22,8 @@ from collections.abc import AsyncIterator, Callable, Iterator
 
 from msgspec import structs
 
-from deskraft.api.core.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.views.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.delivery.events.encoder import EncodedEvent, EventEncoder, EventFilter
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.replica import Replica, UnavailableError

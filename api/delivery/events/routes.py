@@ -15,12 +15,12 @@ from msgspec import Struct
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
 from deskraft.api.auth.tokens import Identity
-from deskraft.api.core.endpoint import LIMIT, Parameter
-from deskraft.api.core.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import INDEX_HEADER, content_response, raw_json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import staff_of
+from deskraft.api.core.routing.endpoint import LIMIT, Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import INDEX_HEADER, content_response, raw_json_response
+from deskraft.api.core.views.hidden_zones import HiddenZones, spaces_with_hidden_zones
+from deskraft.api.core.views.serializers import staff_of
 from deskraft.api.delivery.events.encoder import EventFilter
 from deskraft.api.delivery.events.hub import EventHub, Stream, first_message
 from deskraft.node.delivery.cloudevents import place_from, place_text

@@ -8,14 +8,14 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.endpoint import SPACE
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.endpoint import SPACE
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.delivery.mail_texts.schemas import MailTextBody
-from deskraft.node.delivery.mail_content import sample, usual_words, with_footer
-from deskraft.node.delivery.mail_mime import html_of, plain_of
-from deskraft.node.delivery.mail_templates import validate_template
+from deskraft.node.delivery.mail.content import sample, usual_words, with_footer
+from deskraft.node.delivery.mail.mime import html_of, plain_of
+from deskraft.node.delivery.mail.templates import validate_template
 from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailText, TextKind
 from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.wire.mail_texts import MailPreviewView, MailTextsView, MailTextView

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from deskraft.api.core.bodies import Body, Name
+from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.statemachine.delivery.mail_texts.model import TextKind
 from deskraft.statemachine.delivery.notifications.model import Language
 from deskraft.statemachine.limits import MAX_MAIL_OPENING_CHARS, MAX_MAIL_SUBJECT_CHARS

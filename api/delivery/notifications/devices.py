@@ -15,10 +15,10 @@ from msgspec import Meta
 from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.key_upkeep import store_key
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.node.delivery.transports.factory import can_push
 from deskraft.node.delivery.transports.push_encryption import (
     AUTH_BYTES,

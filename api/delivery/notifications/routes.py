@@ -15,11 +15,11 @@ from deskraft.api.auth.handlers import submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.notifications.schemas import ALL_KINDS, MORE_KINDS, CodeBody, NotificationsBody
-from deskraft.node.delivery.address_confirmation import is_address
-from deskraft.node.delivery.monthly_report import month_at
+from deskraft.node.delivery.mail.address_confirmation import is_address
+from deskraft.node.delivery.mail.monthly_report import month_at
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, Notifications, SetNotifications
 from deskraft.statemachine.outcomes import Outcome

@@ -6,8 +6,8 @@ from typing import Annotated, Literal
 
 from msgspec import Meta
 
-from deskraft.api.core.bodies import Body
-from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS
+from deskraft.api.core.routing.bodies import Body
+from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS
 from deskraft.statemachine.delivery.notifications.model import Language, MailKind, MoreKind
 from deskraft.statemachine.limits import MAX_REMIND_MINUTES
 

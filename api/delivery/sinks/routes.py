@@ -14,13 +14,13 @@ from msgspec import UNSET, Meta, UnsetType
 from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.read_back import webhook_url
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody
-from deskraft.api.core.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.local_time import instant_of_ms
-from deskraft.api.core.paging import next_link
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import Body, EmptyBody
+from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
+from deskraft.api.core.routing.paging import next_link
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.node.delivery.cloudevents import cloud_event, place_from, place_text, to_public_event
 from deskraft.statemachine.delivery.sinks.model import (
     DropLetters,

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType
 
-from deskraft.api.core.bodies import Body
+from deskraft.api.core.routing.bodies import Body
 from deskraft.api.spaces.spaces.schemas import SpaceId
 from deskraft.node.delivery.transports.ssrf_guard import MAX_URL_CHARACTERS
 from deskraft.statemachine.limits import MAX_OVERLAP_MS, MAX_WEBHOOK_TYPES

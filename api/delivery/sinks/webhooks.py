@@ -18,16 +18,16 @@ from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.key_upkeep import store_webhook_key, stored_url
 from deskraft.api.auth.read_back import webhook_url
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.delivery.sinks.schemas import NewWebhookBody, RotateBody, WebhookChangeBody
 from deskraft.api.delivery.sinks.webhook_tools import WebhookTools
-from deskraft.node.delivery.chat_messages import test_line
-from deskraft.node.delivery.chat_urls import LOST, masked_url, unsealed
+from deskraft.node.delivery.chat.messages import test_line
+from deskraft.node.delivery.chat.urls import LOST, masked_url, unsealed
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.delivery.security_stream import SECURITY_TYPE
 from deskraft.node.delivery.transports import Delivered

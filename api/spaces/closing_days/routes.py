@@ -12,11 +12,11 @@ from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.endpoint import Parameter, choice
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR, local_date
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.endpoint import Parameter, choice
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.closing_days.public_holidays import (
     HolidayYear,
     countries,

@@ -7,10 +7,10 @@ from collections.abc import AsyncIterator, Iterable
 from datetime import date
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.core.local_time import local_date, parse_date, zone_of
-from deskraft.api.core.pacing import paced
+from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger, Plan

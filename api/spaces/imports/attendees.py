@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import re
 
-from deskraft.api.core.people import tidy_name
+from deskraft.api.core.views.people import tidy_name
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.errors import shortened
 from deskraft.api.spaces.imports.reader.table import Row
-from deskraft.node.delivery.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
+from deskraft.node.delivery.mail.address_confirmation import MAX_ADDRESS_CHARACTERS, is_address
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting, Invitee
 from deskraft.statemachine.booking.rooms.rules import identity_of
 from deskraft.statemachine.limits import MAX_ATTENDEES, MAX_GUEST_CHARS

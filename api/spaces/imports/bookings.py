@@ -16,8 +16,8 @@ from deskraft.api.core.local_time import (
     zone_of,
 )
 from deskraft.api.core.problems import KINDS, ApiError
-from deskraft.api.core.serializers import Status
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.serializers import Status
 from deskraft.api.spaces.imports import attendees
 from deskraft.api.spaces.imports.directory import Directory, user_by_login
 from deskraft.api.spaces.imports.plans import Ledger, Plan

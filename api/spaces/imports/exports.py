@@ -13,14 +13,14 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.endpoint import FROM, SPACE, STATUS, TO, choice
 from deskraft.api.core.local_time import first_instant, instant_of_cell, instant_of_ms, zone_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import status_at
+from deskraft.api.core.routing.endpoint import FROM, SPACE, STATUS, TO, choice
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.routing.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
 from deskraft.api.core.spreadsheet import CSV_TYPE, DELIMITER, XLSX_TYPE, table_response
-from deskraft.api.core.user_filters import BLOCKED, ROLE, SEARCH, is_wanted
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.views.serializers import status_at
 from deskraft.api.spaces.imports import assignments, attendees
 from deskraft.api.spaces.imports.directory import seats_of
 from deskraft.api.spaces.imports.seats import cells_of

@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from deskraft.api.auth.login_names import canonical_login
-from deskraft.api.core.people import tidy_name
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.people import tidy_name
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import meaning

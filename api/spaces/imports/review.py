@@ -17,8 +17,8 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, ApiError
+from deskraft.api.core.transport.pacing import paced
 from deskraft.api.spaces.imports import attendees, history
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory

@@ -14,10 +14,10 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import MAX_RESOLUTIONS, error_of, execute_resolved, require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import KINDS, ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
 from deskraft.api.spaces.imports.assignments import plan_assignments
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory

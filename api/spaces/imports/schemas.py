@@ -6,8 +6,8 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType, field
 
-from deskraft.api.core.bodies import Body, Name
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.api.spaces.imports.reader.decoding import is_encoding
 from deskraft.api.spaces.imports.reader.table import Options
 from deskraft.api.spaces.imports.reader.times import Order

@@ -10,12 +10,12 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body, EmptyBody, Name
-from deskraft.api.core.endpoint import Parameter
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import content_response, empty_response, json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
+from deskraft.api.core.routing.endpoint import Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import content_response, empty_response, json_response
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.pictures.files import NotAPictureError, Picture, cleaned
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.statemachine.limits import (

@@ -18,14 +18,21 @@ from msgspec import UNSET, structs
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import Body
-from deskraft.api.core.endpoint import choice
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, zone_of
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import booking_view, etag, is_retired, seat_view, space_etag, space_view
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.endpoint import choice
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.serializers import (
+    booking_view,
+    etag,
+    is_retired,
+    seat_view,
+    space_etag,
+    space_view,
+)
 from deskraft.api.spaces.spaces.closures import MAX_CHECKED_DAYS, closing_of, offsets_for, windows_of_line
 from deskraft.api.spaces.spaces.lookup import known_seat_id, named_seats
 from deskraft.api.spaces.spaces.patch import (

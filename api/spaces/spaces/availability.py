@@ -21,8 +21,8 @@ from typing import NamedTuple
 
 import msgspec
 
-from deskraft.api.core.content import Content, JoinedContent, ResponseCache
 from deskraft.api.core.local_time import instant_of_cell, window_of, zone_of
+from deskraft.api.core.transport.content import Content, JoinedContent, ResponseCache
 from deskraft.api.spaces.spaces.reader_limits import limits_json
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.policies import MINUTE_MS, closed_zones

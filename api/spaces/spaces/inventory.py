@@ -6,9 +6,9 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
 from deskraft.api.spaces.spaces.admin import (
     CHANGE_PROBLEMS,
     DRY_RUN,

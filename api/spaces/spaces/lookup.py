@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from msgspec import UNSET
 
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.serializers import is_retired
+from deskraft.api.core.views.serializers import is_retired
 from deskraft.api.spaces.spaces.schemas import NewSeatBody, PlainSeatBody
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State

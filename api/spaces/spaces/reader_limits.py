@@ -12,10 +12,10 @@ from zoneinfo import ZoneInfo
 
 from msgspec.structs import replace
 
-from deskraft.api.core.content import Content, ResponseCache
 from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, window_of, zone_of
-from deskraft.api.core.serializers import seats_shown
+from deskraft.api.core.transport.content import Content, ResponseCache
+from deskraft.api.core.views.serializers import seats_shown
 from deskraft.statemachine.booking import decision, personal_limits, policies
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for

@@ -9,15 +9,15 @@ from typing import Any, get_args
 from aiohttp import web
 
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.content import FOR_EVER, Content
-from deskraft.api.core.endpoint import DATE, Parameter
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, local_date, window_of
-from deskraft.api.core.pacing import paced
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.responses import json_response, raw_json_response
-from deskraft.api.core.routes import Routes
-from deskraft.api.core.serializers import is_retired, space_etag, space_view
+from deskraft.api.core.routing.endpoint import DATE, Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.content import FOR_EVER, Content
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response, raw_json_response
+from deskraft.api.core.views.serializers import is_retired, space_etag, space_view
 from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of

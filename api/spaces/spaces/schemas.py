@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, UnsetType, field
 
-from deskraft.api.core.bodies import Body
+from deskraft.api.core.routing.bodies import Body
 from deskraft.statemachine.limits import (
     MAX_DAY_PARTS,
     MAX_FIELD_OPTIONS,

@@ -23,15 +23,16 @@ from functools import partial
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecrets
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery import account_letters, mail_content
-from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
-from deskraft.node.delivery.assignment_letters import assignment_email
 from deskraft.node.delivery.localization import Language
-from deskraft.node.delivery.mail_content import MailContent
-from deskraft.node.delivery.mail_mime import CalendarPart, Sender, mail_of
-from deskraft.node.delivery.meeting_letters import meeting_calendar, meeting_email
-from deskraft.node.delivery.monthly_report import report_of
-from deskraft.node.delivery.series_mail import is_mailed_with_another, series_bookings, series_email
+from deskraft.node.delivery.mail import accounts as account_letters
+from deskraft.node.delivery.mail import content as mail_content
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.mail.assignments import assignment_email
+from deskraft.node.delivery.mail.content import MailContent
+from deskraft.node.delivery.mail.meetings import meeting_calendar, meeting_email
+from deskraft.node.delivery.mail.mime import CalendarPart, Sender, mail_of
+from deskraft.node.delivery.mail.monthly_report import report_of
+from deskraft.node.delivery.mail.series import is_mailed_with_another, series_bookings, series_email
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.smtp import ATTEMPT_SECONDS, MailServer
 from deskraft.node.replica import UnavailableError

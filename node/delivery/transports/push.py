@@ -11,7 +11,7 @@ import asyncio
 
 import msgspec
 
-from deskraft.node.delivery import mail_content
+from deskraft.node.delivery.mail import content as mail_content
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.push_encryption import PushKeys, encrypted, to_bytes
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookPoster

@@ -28,7 +28,7 @@ import aiosmtplib
 from aiosmtplib import SMTPException, SMTPResponseException
 
 from deskraft.node.config.delivery import Smtp
-from deskraft.node.delivery.address_confirmation import is_address
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.node.delivery.transports import Delivered, Rejected, Result, Retry
 from deskraft.node.delivery.transports.smtp_oauth import AccessTokens, TokenError
 

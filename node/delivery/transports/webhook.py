@@ -28,9 +28,9 @@ import msgspec
 from aiohttp.abc import AbstractResolver
 from standardwebhooks.webhooks import Webhook as Signer
 
-from deskraft.node.delivery import chat_urls
-from deskraft.node.delivery.chat_errors import chat_error
-from deskraft.node.delivery.chat_messages import has_message, line_about, payload_of
+from deskraft.node.delivery.chat import urls as chat_urls
+from deskraft.node.delivery.chat.errors import chat_error
+from deskraft.node.delivery.chat.messages import has_message, line_about, payload_of
 from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.sink_scheduler import MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Result, Retry

@@ -12,8 +12,8 @@ from msgspec import Struct
 from deskraft.client._async_client import Client
 from deskraft.client.models import BackupSchedule
 from deskraft.demo import log_progress
+from deskraft.node.backup.restore_drill import drill
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.restore_drill import drill
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.benchmarks import cases, pauses
 from scripts.tools.benchmarks.catchup import settled

@@ -28,7 +28,7 @@ from typing import Any
 
 import aiohttp
 
-from deskraft.node.storage.verify import examine_directories
+from deskraft.node.backup.verify import examine_directories
 from scripts.tools.chaos.clients import RawPerson
 from scripts.tools.chaos.faults import Struck
 from scripts.tools.chaos.faults.archive import archive_metrics

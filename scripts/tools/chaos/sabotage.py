@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Callable
 
 from deskraft.api.auth.login_throttle import Attempt, LoginThrottle
-from deskraft.api.core import aiohttp_server
+from deskraft.api.core.transport import aiohttp_server
 from deskraft.console import main
 from deskraft.node.raft.read_index import PendingReads
 from deskraft.node.storage.wal import SegmentedLog

@@ -14,7 +14,7 @@ from deskraft.node.storage.snapshot_files import SnapshotReceiver
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.archive.rows import ArchiveView, Facts, Row, segment_of
 from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.store.bookings import BookingStore
+from deskraft.statemachine.booking.bookings.store import BookingStore
 from scripts.tools.planted_defects.registry import Control, InWorld
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.settings import Settings

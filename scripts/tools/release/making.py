@@ -10,9 +10,9 @@ from pathlib import Path
 import msgspec
 
 from deskraft.node.asyncio_driver import WIRE_TYPES
+from deskraft.node.backup.verify import examine_directory
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
-from deskraft.node.storage.verify import examine_directory
 from deskraft.statemachine.rules_fingerprint import schemas
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ROOT

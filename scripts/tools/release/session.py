@@ -20,7 +20,7 @@ from msgspec import Struct
 
 from deskraft.api.app import SERVICES, build_app
 from deskraft.api.auth.password_hashing import Cost
-from deskraft.api.core.aiohttp_server import ApiRunner
+from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.api.server.bootstrap import bootstrap_cluster
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring

@@ -16,12 +16,12 @@ erases their account leaves the fact and not the name. Callers must keep names o
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit.model import ActNoted, NoteAct
+from deskraft.statemachine.accounts.audit.store import AuditRecord
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.limits import MAX_AUDIT_DETAIL_CHARS, MAX_AUDIT_RECORDS, MAX_ID_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
-from deskraft.statemachine.store.audit_log import AuditRecord
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 

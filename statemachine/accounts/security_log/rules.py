@@ -31,6 +31,7 @@ from deskraft.statemachine.accounts.security_log.model import (
     SecurityNoted,
     SecurityRecord,
 )
+from deskraft.statemachine.accounts.security_log.store import DAY_MS
 from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionOpened
 from deskraft.statemachine.accounts.tokens.model import TokenMade, TokenRevoked
 from deskraft.statemachine.accounts.users import rules as users
@@ -47,7 +48,6 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import AttributedEnvelope, Envelope
 from deskraft.statemachine.registry import rule, timer_handler
-from deskraft.statemachine.store.security_log import DAY_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import SECURITY_DUE
 

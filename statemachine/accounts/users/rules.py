@@ -59,13 +59,13 @@ from deskraft.statemachine.booking.policies import DECISION_VERSION
 from deskraft.statemachine.booking.rooms.notices import erase_attendee
 from deskraft.statemachine.booking.waitlist.rules import purge_user, serve_again
 from deskraft.statemachine.budget import BOUNDED_VERSION
+from deskraft.statemachine.delivery.notifications.store import burst_name
 from deskraft.statemachine.limits import ERASED_DEPUTIES_PER_ENTRY, MAX_TEXT_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.shares import SHARES_VERSION
-from deskraft.statemachine.store.notifications import burst_name
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 ERASE_STEP = 500  # bookings that are cancelled or made anonymous in one entry

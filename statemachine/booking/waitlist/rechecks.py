@@ -21,6 +21,7 @@ from deskraft.statemachine.booking.bookings.placement import end_of
 from deskraft.statemachine.booking.waitlist.fitting import fitted
 from deskraft.statemachine.booking.waitlist.model import Recheck, WaitlistEntry
 from deskraft.statemachine.booking.waitlist.promotion import give_any_seat
+from deskraft.statemachine.booking.waitlist.store import Queued
 from deskraft.statemachine.budget import BOUNDED_VERSION
 from deskraft.statemachine.keys import day_name, days_of
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
@@ -28,7 +29,6 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.registry import timer_handler
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import POSTPONED_DUE, RECHECK_DUE
-from deskraft.statemachine.store.waitlist import Queued
 
 Place = tuple[int, int]  # in a queue
 

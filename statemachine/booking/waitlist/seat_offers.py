@@ -15,8 +15,8 @@ from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
 from deskraft.statemachine.booking.waitlist.promotion import ATTEMPT_WORK, give_seat, with_seat
 from deskraft.statemachine.booking.waitlist.requeue import was_declined
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
+from deskraft.statemachine.spaces.spaces.seat_index import SeatIndex
 from deskraft.statemachine.store.occupancy import cells_between
-from deskraft.statemachine.store.seat_index import SeatIndex
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 Freed = tuple[

@@ -1,7 +1,7 @@
 """Booking notifications: user settings, and the recipients of each event by mail and push.
 
 **Consent.** Nothing is mailed to an address before the user has entered the code that was mailed to it, so nobody can subscribe
-another person. The code is a keyed hash of user and address that a node makes and verifies (`node/delivery/address_confirmation.py`);
+another person. The code is a keyed hash of user and address that a node makes and verifies (`node/delivery/mail/address_confirmation.py`);
 the state keeps only that it was confirmed. Rate limits and opt-outs: `statemachine/delivery/address_consent/rules.py`.
 
 **Reports** of a month are for staff that has asked for them. The leader says when a month is over, as the log knows no calendar.

@@ -10,7 +10,7 @@ import pytest
 
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes, RefusalLinks
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.booking.bookings.model import CancelBooking

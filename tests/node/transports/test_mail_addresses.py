@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.address_confirmation import AddressCodes, is_address
+from deskraft.node.delivery.mail.address_confirmation import AddressCodes, is_address
 
 OLD, NEW = "an old secret of the tests, long enough", "a new secret of the tests, long enough"
 

@@ -23,8 +23,8 @@ from standardwebhooks.webhooks import WebhookVerificationError
 
 from deskraft.node.config import data_keys
 from deskraft.node.config.keyring import Keyring
-from deskraft.node.delivery.chat_messages import payload_of
-from deskraft.node.delivery.chat_urls import LOST, label_of, masked_url
+from deskraft.node.delivery.chat.messages import payload_of
+from deskraft.node.delivery.chat.urls import LOST, label_of, masked_url
 from deskraft.node.delivery.cloudevents import cloud_event, to_public_event
 from deskraft.node.delivery.transports import Delivered, Delivery, PermanentFailure, Retry
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts

@@ -6,10 +6,10 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.core.bodies import EmptyBody
 from deskraft.api.core.problems import ApiError
-from deskraft.api.core.responses import empty_response, json_response
-from deskraft.api.core.routes import Routes
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.spaces.imports.jobs.runner import Caller, ImportJobs, Job
 from deskraft.api.spaces.imports.schemas import MAX_CHUNK_BODY_BYTES, FilePieceBody, ImportJobBody
 from deskraft.wire.tables import ImportJobView

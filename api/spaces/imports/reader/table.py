@@ -13,7 +13,7 @@ from datetime import date
 from functools import partial
 from itertools import islice
 
-from deskraft.api.core.json_body import INVISIBLE
+from deskraft.api.core.routing.json_body import INVISIBLE
 from deskraft.api.core.spreadsheet import without_guards
 from deskraft.api.spaces.imports.reader import delimited, times
 from deskraft.api.spaces.imports.reader.columns import Header, check_header, find_header, is_from_librebooking

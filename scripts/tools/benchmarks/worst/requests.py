@@ -12,7 +12,7 @@ import aiohttp
 from aiohttp import web
 
 from deskraft.api.app import SERVICES, build_app
-from deskraft.api.core.aiohttp_server import ApiRunner
+from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.raft.digest_history import DigestHistory
 from deskraft.node.replica import Replica

@@ -1,0 +1,1 @@
+"""Declares endpoints, dispatches requests and describes them in OpenAPI."""

@@ -1,0 +1,267 @@
+"""The one dispatcher in front of all calls: from an HTTP request to an answer, whatever happens.
+
+A dispatcher serves the endpoints of one path, by method. There are no middlewares; what every request needs is done
+here, once: the time limit, `Deskraft-Min-Index`, the body, the mapping of errors, `Deskraft-Index`, CORS, metrics.
+
+Every request is answered within REQUEST_SECONDS, plus its route's `outside_seconds`. What an answer means when time runs out depends on how far the
+request had come: while its body was arriving (408), before a command was given to the cluster (503 `unavailable`), or
+after (503 `outcome-unknown`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Iterable
+from time import perf_counter
+
+from aiohttp import web
+from aiohttp.http_exceptions import BadHttpMessage
+
+from deskraft.api.core.local_time import UnknownZoneError
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.endpoint import Endpoint
+from deskraft.api.core.routing.http_context import HttpContext
+from deskraft.api.core.routing.services import CoreServices
+from deskraft.api.core.transport.access_log import REQUEST_INFO, RequestInfo, id_of
+from deskraft.api.core.transport.compression import is_shortened, shorten
+from deskraft.api.core.transport.content import LONG_BYTES
+from deskraft.api.core.transport.deadlines import Deadline, Deadlines
+from deskraft.api.core.transport.etags import tagged
+from deskraft.api.core.transport.responses import (
+    DIGEST_HEADER,
+    INDEX_HEADER,
+    REQUEST_HEADER,
+    ContentResponse,
+    empty_response,
+    problem_response,
+)
+from deskraft.node.archive.fair_queue import CALLER
+from deskraft.node.errors import ArchiveUnavailableError
+from deskraft.node.replica import (
+    DiskFullError,
+    NotYetError,
+    OutcomeUnknownError,
+    OverloadedError,
+    UnavailableError,
+)
+from deskraft.node.runtime.garbage_collector import drop_frames
+
+BUDGET_SECONDS = 2.1  # for the cluster's part; leaves time to answer
+REQUEST_SECONDS = 2.35  # for the whole; the promise to clients is 2.5
+SIDE_WRITE_SECONDS = 0.25
+
+_EXPOSED_HEADERS = "Deprecation, Deskraft-Digest, Deskraft-Index, Deskraft-Request, ETag, Link, Location, Retry-After, Sunset"
+ALLOWED_HEADERS = (
+    "Authorization, Content-Type, Deskraft-Min-Index, Deskraft-Page, Idempotency-Key, If-Match, "
+    "If-None-Match, Last-Event-ID"
+)
+_PREFLIGHT_SECONDS = "600"
+
+ContextFactory = Callable[[web.Request, Endpoint, float], HttpContext]
+"""Makes the context of a request from its endpoint and its deadline. The context brings authentication."""
+
+log = logging.getLogger("deskraft.api")
+
+
+class Dispatcher:
+    """All calls on one path. `in_clear`: also where `tls` of cluster.yml requires HTTPS."""
+
+    def __init__(
+        self,
+        services: CoreServices,
+        new_context: ContextFactory,
+        route: str,
+        calls: Iterable[Endpoint],
+        *,
+        in_clear: bool = False,
+    ) -> None:
+        self._services = services
+        self._new_context = new_context
+        self._route = route
+        self._in_clear = in_clear
+        self._calls: dict[str, Endpoint] = {call.method: call for call in calls}
+        if "GET" in self._calls:
+            self._calls["HEAD"] = self._calls["GET"]
+        self._longer_deadlines = {
+            call: Deadlines(services.deadlines.seconds + call.outside_seconds)
+            for call in self._calls.values()
+            if call.outside_seconds
+        }
+        self._for_pages = any(call.access == "page" for call in self._calls.values())
+        self._allow = ", ".join([*self._calls, "OPTIONS"])
+
+    async def handle(self, request: web.Request) -> web.StreamResponse:
+        """Answer one request."""
+        services = self._services
+        began = perf_counter()  # uvloop's own clock counts whole milliseconds
+        services.metrics.in_flight += 1
+        try:
+            response = await self._respond(request, services.deadlines.loop.time())
+        finally:
+            services.metrics.in_flight -= 1
+        headers, status = response.headers, response.status
+        if (index := headers.get(INDEX_HEADER)) and (digest := services.replica.receipt(int(index))):
+            headers[DIGEST_HEADER] = digest.hex()
+        call = self._calls.get(request.method)
+        if call is not None and call.deprecated is not None:
+            headers.extend(call.deprecated.headers)
+        if "Origin" in request.headers:
+            self._allow_origin(request, response)
+        if services.access_log.should_log(self._route, status):
+            info = request[REQUEST_INFO] = RequestInfo(id_of(request), self._route)
+            headers[REQUEST_HEADER] = info.id
+        if services.replica.stopping:
+            response.force_close()  # the next request of this connection belongs to another node
+        method = "other" if call is None else request.method
+        services.metrics.observe(self._route, method, status, perf_counter() - began)
+        if services.tracing is not None:
+            name = headers[REQUEST_HEADER] = id_of(request)
+            parent = request.headers.get("traceparent", "")
+            services.tracing.request(name, perf_counter() - began, method, self._route, status, parent)
+        return response
+
+    async def meet_expectation(self, request: web.Request) -> web.StreamResponse | None:
+        """`Expect: 100-continue` is met; any other expectation is a problem instead of aiohttp's plain text."""
+        if request.headers.get("Expect", "").lower() == "100-continue":
+            if request.transport is not None and not request.transport.is_closing():
+                request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
+            return None
+        return problem_response(ApiError("expectation-failed"), self._services.replica.applied_index)
+
+    async def _respond(self, request: web.Request, began: float) -> web.Response:
+        services = self._services
+        call = self._calls.get(request.method)
+        if call is None:
+            return self._without_call(request)
+        if self._has_to_be_https(request):
+            return _sent_to_https(request, services.replica.applied_index)
+        context = self._new_context(request, call, began + services.budget_seconds)
+        try:
+            with Deadline(
+                self._longer_deadlines[call] if call.outside_seconds else services.deadlines, began
+            ):
+                if services.origins.know_names:
+                    services.origins.refuse_wrong_host(context.client.origin)
+                if (limit := services.config.web.rate_limit) is not None and call.access != "node":
+                    services.rate_limiter.admit(limit, context.client.address, began)
+                context.read_query()
+                if call.takes_key:
+                    context.idempotency_key()  # a bad one is refused by every call alike
+                if call.access == "user" or (
+                    call.access == "optional" and "Authorization" in request.headers
+                ):
+                    await context.authenticate()  # before the body, so unauthenticated requests are cheap
+                body = None if call.body is None else await context.read_body(call.body)
+                if (min_index := request.headers.get("Deskraft-Min-Index")) is not None:
+                    await context.wait_for_min_index(min_index)
+                if context.token_spaces:
+                    await context.check_token_spaces(body)
+                if call.method != "GET" and not services.write_slices.admits(CALLER.get()):
+                    await services.write_slices.wait(CALLER.get(), context.remaining_seconds)
+                answer = await call.handler(context, body)
+                shortened = call.compressed and answer.status == 200 and is_shortened(request, answer)
+                if type(answer) is ContentResponse and len(answer.content.body) > LONG_BYTES:
+                    await answer.content.prepare(
+                        tag=call.tagged and "ETag" not in answer.headers, short=shortened
+                    )
+                if call.tagged:
+                    answer = tagged(request, answer, shared=call.access != "user", weak=shortened)
+                if shortened:
+                    shorten(answer)
+                return answer
+        except Exception as error:  # noqa: BLE001 - every failure becomes an answer; unknown ones are logged
+            # Never a name of this frame: the traceback of a refusal holds the frame, and a cycle is left to the collector.
+            answer = problem_response(
+                self._api_error(error, context), context.index or services.replica.applied_index
+            )
+            drop_frames(error)  # the request keeps the error of a broken upload: another cycle
+            if isinstance(error, ArchiveUnavailableError):
+                answer.force_close()  # so that a TCP load balancer can give the retry to another node
+            return answer
+        finally:
+            if context.side_write is not None:  # so that the cluster is at rest once it has answered
+                await asyncio.wait(
+                    [context.side_write], timeout=min(SIDE_WRITE_SECONDS, context.remaining_seconds())
+                )
+
+    def _has_to_be_https(self, request: web.Request) -> bool:
+        certificate = self._services.certificates.api
+        return certificate is not None and certificate.required and not (request.secure or self._in_clear)
+
+    def _api_error(self, error: Exception, context: HttpContext) -> ApiError:
+        match error:
+            case ApiError():
+                return error
+            case DiskFullError():
+                return ApiError("no-room")
+            case NotYetError():
+                return ApiError("not-yet", str(error), extra_fields={"waits_for": error.members})
+            case UnavailableError():
+                return ApiError("unavailable", str(error))
+            case OutcomeUnknownError():
+                return ApiError("outcome-unknown")
+            case UnknownZoneError():
+                log.warning("event=unknown-zone route=%s: %s", self._route, error)
+                if context.stage in ("writing", "written"):
+                    return ApiError("outcome-unknown")  # it is done, and cannot be shown here
+                return ApiError("unavailable", str(error))
+            case OverloadedError():
+                return ApiError("overloaded", str(error))
+            case TimeoutError() if context.stage == "receiving":
+                return ApiError("request-timeout", headers={"Connection": "close"})
+            case TimeoutError() if context.stage == "writing":
+                return ApiError("outcome-unknown")
+            case TimeoutError():
+                return ApiError("unavailable", "The request timed out.")
+            case web.HTTPRequestEntityTooLarge():
+                return ApiError("body-too-large", headers={"Connection": "close"})
+            case web.RequestPayloadError() | BadHttpMessage():
+                return ApiError("bad-request", "The body cannot be read.", headers={"Connection": "close"})
+            case ConnectionError():
+                return ApiError("bad-request", "The connection was lost.", headers={"Connection": "close"})
+            case _:
+                return self._internal(error, context)
+
+    def _internal(self, error: Exception, context: HttpContext) -> ApiError:
+        incident = id_of(context.request)
+        log.error("event=internal-error incident=%s route=%s", incident, self._route, exc_info=error)
+        if context.stage in ("writing", "written"):
+            return ApiError("outcome-unknown", extra_fields={"incident": incident})
+        return ApiError("internal", f"It has been logged as {incident}.", extra_fields={"incident": incident})
+
+    def _without_call(self, request: web.Request) -> web.Response:
+        index = self._services.replica.applied_index
+        if not self._calls:
+            return problem_response(ApiError("not-found"), index)
+        if request.method == "OPTIONS":
+            preflight = [("Allow", self._allow)]
+            if "Access-Control-Request-Method" in request.headers:
+                preflight += [
+                    ("Access-Control-Allow-Methods", self._allow),
+                    ("Access-Control-Allow-Headers", ALLOWED_HEADERS),
+                    ("Access-Control-Max-Age", _PREFLIGHT_SECONDS),
+                ]
+            return empty_response(index, extra=preflight)
+        return problem_response(ApiError("method-not-allowed", headers={"Allow": self._allow}), index)
+
+    def _allow_origin(self, request: web.Request, response: web.Response) -> None:
+        response.headers.add("Vary", "Origin")
+        origin = request.headers["Origin"]
+        if self._services.origins.allows(origin):
+            response.headers["Access-Control-Allow-Origin"] = origin
+            if self._for_pages:  # the only calls that look at a cookie
+                response.headers["Access-Control-Allow-Credentials"] = "true"
+            response.headers["Access-Control-Expose-Headers"] = _EXPOSED_HEADERS
+        else:  # a foreign origin gets no allowed headers or methods
+            response.headers.popall("Access-Control-Allow-Headers", None)
+            response.headers.popall("Access-Control-Allow-Methods", None)
+
+
+def _sent_to_https(request: web.Request, index: int) -> web.Response:
+    """Redirect browsers. Programs get an error, so that sending passwords in clear does not go unnoticed."""
+    if request.method == "GET" and "text/html" in request.headers.get("Accept", ""):
+        return empty_response(
+            index, status=308, extra=[("Location", f"https://{request.host}{request.raw_path}")]
+        )
+    return problem_response(ApiError("https-only", headers={"Connection": "close"}), index)

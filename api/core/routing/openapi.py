@@ -1,0 +1,324 @@
+"""The OpenAPI 3.1 document, made from the declarations of the calls and the types of their bodies.
+
+Nothing is written twice: paths, parameters, statuses and problems come from `Endpoint`, schemas from the structures
+that really decode and encode. So the document cannot promise what the node does not do.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any
+
+import msgspec
+
+from deskraft.api.core import problems
+from deskraft.api.core.routing import openapi_examples
+from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.endpoint import PAGE_HEADER, Endpoint, Parameter
+from deskraft.api.core.routing.http_context import IF_MATCH_PATTERN, MAX_INDEX_DIGITS, MAX_KEY_CHARACTERS
+from deskraft.wire.fields import OPEN_ENUM
+from deskraft.wire.problems import ProblemView
+
+_IN_PATH = re.compile(r"\{(\w+)\}")
+# an unknown parameter, an index that is not reached
+_ALWAYS = (
+    "invalid-parameter",
+    "unavailable",
+    "wrong-host",
+    "https-only",
+)
+_BODY_PROBLEMS = (
+    "broken-json", "bad-request", "request-timeout", "body-too-large", "unsupported-media-type", "invalid-body",
+)  # fmt: skip
+_WRITE_PROBLEMS = (
+    "overloaded", "unavailable", "outcome-unknown", "not-born", "not-yet", "deadline-passed", "duplicate-id",
+)  # fmt: skip
+_KEY_PROBLEMS = ("key-reused", "too-many-keys")
+_HEADERS: dict[str, dict[str, Any]] = {
+    "Deskraft-Index": {
+        "description": "The log index that the response reflects.",
+        "required": True,
+        "schema": {"type": "integer", "minimum": 0},
+    },
+    "Deskraft-Digest": {
+        "description": (
+            "The digest of the state at that index, while the node retains it; any member confirms it at "
+            "/api/v1/cluster/receipts/{index}."
+        ),
+        "schema": {"type": "string", "pattern": "^[0-9a-f]{32}$"},
+    },
+    "Deskraft-Request": {
+        "description": "The id of this request in the logs and traces of the nodes, when it has one.",
+        "schema": {"type": "string", "format": "uuid"},
+    },
+    "ETag": {
+        "description": "For `If-None-Match`. That of a single resource begins with its revision, and also works in `If-Match`.",
+        "schema": {"type": "string", "pattern": '^(W/)?"[0-9a-f.-]{1,64}"$'},
+    },
+    "Link": {
+        "description": 'With `rel="next"`: the whole address of the next page, where there is one (RFC 8288).',
+        "schema": {"type": "string"},
+    },
+    "Location": {
+        "description": "The URL of the new resource, or of the redirect.",
+        "schema": {"type": "string"},
+    },
+    "Retry-After": {
+        "description": "Seconds to wait before retrying.",
+        "schema": {"type": "integer", "minimum": 1},
+    },
+    "WWW-Authenticate": {
+        "description": "The authentication scheme.",
+        "required": True,
+        "schema": {"type": "string", "enum": ["Bearer"]},
+    },
+    "Deprecation": {
+        "description": "When the endpoint was deprecated (RFC 9745).",
+        "required": True,
+        "schema": {"type": "string"},
+    },
+    "Set-Cookie": {"description": "Sets or clears a cookie.", "schema": {"type": "string"}},
+    "Sunset": {
+        "description": "When the endpoint may be removed (RFC 8594).",
+        "required": True,
+        "schema": {"type": "string"},
+    },
+}
+
+
+def document(routes: Sequence[Endpoint], cluster: str) -> dict[str, Any]:
+    """The whole document as plain values."""
+    kinds: list[Any] = [ProblemView]
+    for call in routes:
+        kinds += [kind for kind in (call.body, call.form, *call.answers.values()) if _is_structure(kind)]
+    kinds = list(dict.fromkeys(kinds))
+    references, components = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
+    reference_of = dict(zip(kinds, references, strict=True))
+    paths: dict[str, dict[str, Any]] = {}
+    for call in routes:
+        paths.setdefault(call.path, {})[call.method.lower()] = _operation(call, routes, reference_of)
+    return {
+        "openapi": "3.1.0",
+        "info": {
+            "title": "Deskraft",
+            "version": "1",
+            "summary": f"Book a desk on any node of the cluster {cluster}.",
+            "description": (
+                "Times are RFC 3339 with an offset. Errors are application/problem+json. Every response "
+                f"carries Deskraft-Index. Reads are linearizable unless `consistency=stale` is set. `{OPEN_ENUM}` "
+                "lists the values known today: accept others too."
+            ),
+        },
+        "servers": [{"url": "/", "description": "Any node of the cluster."}],
+        "paths": paths,
+        "components": {
+            "schemas": components,
+            "examples": {code: _example_of(code) for code in problems.KINDS},
+            "securitySchemes": {
+                "bearer": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT"},
+                "cookie": {"type": "apiKey", "in": "cookie", "name": f"deskraft-{cluster}"},
+            },
+            "headers": _HEADERS,
+        },
+    }
+
+
+def _example_of(code: str) -> dict[str, Any]:
+    kind = problems.KINDS[code]
+    return {"summary": kind.title, "value": msgspec.json.decode(problems.ApiError(code).encode())}
+
+
+def _is_structure(kind: Any) -> bool:
+    return isinstance(kind, type) and issubclass(kind, msgspec.Struct)
+
+
+def operation_id(call: Endpoint) -> str:
+    """The name of an endpoint: its method and path, so it is as stable as they are. Programs are generated from it."""
+    return "_".join([call.method.lower(), *_words_of(call.path)])
+
+
+def _words_of(path: str) -> list[str]:
+    return re.findall(r"\w+", path.removeprefix("/api/v1").replace("-", "_"))
+
+
+def _operation(call: Endpoint, routes: Sequence[Endpoint], reference_of: dict[Any, Any]) -> dict[str, Any]:
+    operation: dict[str, Any] = {
+        "operationId": operation_id(call),
+        "summary": call.summary,
+        "tags": [_words_of(call.path)[0] if call.path.startswith("/api/v1/") else "node"],
+        "parameters": _parameters(call),
+        "responses": _responses(call, routes, reference_of),
+    }
+    if call.path.startswith(("/history", "/book", "/cancel")):
+        operation["tags"] = ["names"]
+    if call.deprecated is not None:
+        operation["deprecated"] = True
+    if call.access == "user":
+        operation["security"] = [{"bearer": []}]
+    elif call.access == "optional":
+        operation["security"] = [{}, {"bearer": []}]
+    elif call.access == "page":
+        operation["security"] = [{}, {"cookie": []}]
+    if call.body is not None:
+        content: dict[str, Any] = {"schema": reference_of[call.body]}
+        example = {} if call.body is EmptyBody else call.example
+        if example is not None:
+            content["example"] = example
+        operation["requestBody"] = {
+            "required": not call.body_optional, "content": {"application/json": content},
+        }  # fmt: skip
+    elif call.form is not None:
+        form = {"application/x-www-form-urlencoded": {"schema": reference_of[call.form]}}
+        operation["requestBody"] = {"required": True, "content": form}
+    return operation
+
+
+def _parameters(call: Endpoint) -> list[dict[str, Any]]:
+    parameters: list[dict[str, Any]] = [
+        {
+            "name": name,
+            "in": "path",
+            "required": True,
+            "description": openapi_examples.PATHS.get(name, ("An id.", None))[0],
+            "schema": {"type": "string"},
+        }
+        for name in _IN_PATH.findall(call.path)
+    ]
+    parameters += [_in_query(parameter) for parameter in call.parameters.values()]
+    if call.takes_key:
+        schema = {
+            "type": "string", "minLength": 1, "maxLength": MAX_KEY_CHARACTERS, "pattern": "^[\\x20-\\x7e]+$",
+        }  # fmt: skip
+        text = "Makes the request idempotent: the same key and body get the same response for 24 hours."
+        parameters.append(_in_header("Idempotency-Key", text, schema))
+    if call.matched:
+        text = "The ETag of the resource: the request fails with 412 if the resource has changed."
+        parameters.append(
+            _in_header("If-Match", text, {"type": "string", "pattern": f"^{IF_MATCH_PATTERN}$"})
+        )
+    if call.tagged:
+        text = "The ETag of an earlier response: returns 304 if nothing has changed."
+        parameters.append(_in_header("If-None-Match", text, {"type": "string"}))
+    if call.access == "page":
+        text = "The origin of the calling page: that of a cluster member, or of the requested host. Browsers set it."
+        parameters.append(_in_header("Origin", text, {"type": "string"}) | {"required": True})
+        text = "Shows that the request comes from the cluster's own page, not from a cross-site form."
+        parameters.append(
+            _in_header(PAGE_HEADER, text, {"type": "string", "enum": ["1"]}) | {"required": True}
+        )
+    schema = {"type": "integer", "minimum": 0, "maximum": 10**MAX_INDEX_DIGITS - 1}
+    parameters.append(
+        _in_header("Deskraft-Min-Index", "Wait until the node reflects this log index.", schema)
+    )
+    return parameters
+
+
+def _in_header(name: str, description: str, schema: dict[str, Any]) -> dict[str, Any]:
+    return {"name": name, "in": "header", "description": description, "schema": schema}
+
+
+def _in_query(parameter: Parameter) -> dict[str, Any]:
+    return {
+        "name": parameter.name,
+        "in": "query",
+        "required": parameter.required,
+        "description": parameter.description,
+        "schema": parameter.schema,
+    }
+
+
+def _responses(call: Endpoint, routes: Sequence[Endpoint], reference_of: dict[Any, Any]) -> dict[str, Any]:
+    responses: dict[str, Any] = {}
+    for status, kind in call.answers.items():
+        named = ["ETag"] if call.tagged and status == 200 else []
+        named += ["Link"] if call.paged else []
+        named += ["Location"] if status in (201, 302) else []
+        named += ["Set-Cookie"] if call.access == "page" else []
+        answer: dict[str, Any] = {"description": call.summary, "headers": _headers(call, *named)}
+        if "ETag" in named:
+            answer["headers"]["ETag"] = {**_HEADERS["ETag"], "required": True}
+        if kind is not None:
+            schema = reference_of.get(kind, {"type": "string"})
+            answer["content"] = {call.media_type: {"schema": schema}}
+            for media_type in call.other_media_types:
+                answer["content"][media_type] = {"schema": {"type": "string"}}
+        if status == 201 and (links := _links(call, kind, routes)):
+            answer["links"] = links
+        responses[str(status)] = answer
+    if call.tagged:
+        responses["304"] = {
+            "description": "Not modified.", "headers": _headers(call, "ETag"),
+        }  # fmt: skip
+    for status, codes in sorted(problems_of(call).items()):
+        named = ["Retry-After"] if any(problems.KINDS[code].retry for code in codes) else []
+        named += ["WWW-Authenticate"] if status == 401 else []
+        types = [problems.TYPE_PREFIX + code for code in codes]
+        responses[str(status)] = {
+            "description": "; ".join(
+                f"`{problems.TYPE_PREFIX}{code}`: {problems.KINDS[code].title}" for code in codes
+            ),
+            "headers": _headers(call, *named),
+            "content": {
+                problems.MEDIA_TYPE: {
+                    "schema": {
+                        "allOf": [
+                            reference_of[ProblemView],
+                            {"properties": {"type": {"type": "string", OPEN_ENUM: types}}},
+                        ]
+                    },
+                    "examples": {code: {"$ref": f"#/components/examples/{code}"} for code in codes},
+                }
+            },
+        }
+    return responses
+
+
+def _headers(call: Endpoint, *more: str) -> dict[str, Any]:
+    dated = tuple(name for name, _ in call.deprecated.headers) if call.deprecated is not None else ()
+    names = dict.fromkeys(("Deskraft-Index", "Deskraft-Digest", "Deskraft-Request", *dated, *more))
+    return {name: {"$ref": f"#/components/headers/{name}"} for name in names}
+
+
+def problems_of(call: Endpoint) -> dict[int, list[str]]:
+    """The codes that a call may be refused with, by status: those it names, and those that come with what it is."""
+    writes = call.method != "GET"
+    codes = [*call.problems, *_ALWAYS]
+    codes += _BODY_PROBLEMS if call.body is not None else ()
+    codes += _WRITE_PROBLEMS if writes else ()
+    codes += _KEY_PROBLEMS if call.takes_key else ()
+    codes += ["overloaded"] if call.access != "node" else []  # by `rate_limit`
+    codes += ["revision-changed"] if call.matched else []
+    codes += ["unauthenticated", "not-in-scope"] if call.access in ("user", "optional") else []
+    asked = call.access in ("user", "optional") and not call.with_one_time_password
+    codes += ["password-change-needed"] if asked else []
+    codes += ["factor-setup-needed"] if asked and not call.for_enrolment else []
+    codes += ["step-up-needed"] if call.step_up else []
+    by_status: dict[int, list[str]] = {}
+    for code in dict.fromkeys(codes):
+        by_status.setdefault(problems.KINDS[code].status, []).append(code)
+    return by_status
+
+
+def _links(call: Endpoint, kind: Any, routes: Sequence[Endpoint]) -> dict[str, Any]:
+    """Links from a created resource: the endpoints below this one whose path parameters the response supplies.
+
+    A parameter is the field of its own name; the last one may be `id`.
+    """
+    fields = set(kind.__struct_fields__) if _is_structure(kind) else set()
+    links: dict[str, Any] = {}
+    for other in routes:
+        given: dict[str, str] = {}
+        for name in (wanted := _IN_PATH.findall(other.path)):
+            if name in fields:
+                given[name] = f"$response.body#/{name}"
+            elif name == wanted[-1] and "id" in fields and other.path.startswith(f"{call.path}/{{{name}}}"):
+                given[name] = "$response.body#/id"
+        if wanted and len(given) == len(wanted) and other.path.startswith(_family(call.path)):
+            links[operation_id(other)] = {"operationId": operation_id(other), "parameters": given}
+    return links
+
+
+def _family(path: str) -> str:
+    """The path up to its first parameter: calls below it are about the same kind of thing."""
+    return path.partition("{")[0].rstrip("/")

@@ -1,0 +1,46 @@
+"""The decorators that declare a route on its handler."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Concatenate, ParamSpec, Protocol, TypeVar
+
+from deskraft.api.core.routing.endpoint import Endpoint, Handler, Method, Route
+
+_Arguments = ParamSpec("_Arguments")
+_Handler = TypeVar("_Handler", bound=Handler)
+
+
+class _Decorator(Protocol):
+    def __call__(self, handler: _Handler, /) -> _Handler: ...
+
+
+class Routes(list[Endpoint]):
+    """The endpoints of a module, in the order of declaration.
+
+    `@ROUTES.post(path, summary, answers, ...)` takes the fields of `Route` and returns the handler unchanged.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.get = self._bind_method(Route, "GET")
+        self.post = self._bind_method(Route, "POST")
+        self.put = self._bind_method(Route, "PUT")
+        self.patch = self._bind_method(Route, "PATCH")
+        self.delete = self._bind_method(Route, "DELETE")
+
+    def _bind_method(
+        self, make_route: Callable[Concatenate[Method, _Arguments], Route], method: Method
+    ) -> Callable[_Arguments, _Decorator]:
+        """`Route` is passed in so that the type checker takes the decorator's arguments from its fields."""
+
+        def declare(*args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Decorator:
+            route = make_route(method, *args, **kwargs)
+
+            def register(handler: _Handler, /) -> _Handler:
+                self.append(Endpoint(**vars(route), handler=handler))
+                return handler
+
+            return register
+
+        return declare

@@ -1,0 +1,76 @@
+"""Services that every layer may use; wired once, in `app.build_app`."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, TypeVar, cast
+
+from deskraft.api.core.transport.access_log import AccessLog
+from deskraft.api.core.transport.concurrency_limits import ConcurrencyLimits
+from deskraft.api.core.transport.content import ResponseCache
+from deskraft.api.core.transport.cors import Origins
+from deskraft.api.core.transport.deadlines import Deadlines
+from deskraft.api.core.transport.metrics import RequestMetrics
+from deskraft.api.core.transport.rate_limit import RateLimiter
+from deskraft.api.core.transport.write_slices import WriteSlices
+from deskraft.api.core.views.serializers import BookingTexts
+from deskraft.node.backup.schedule import ScheduledBackups
+from deskraft.node.config.cluster_file import Config
+from deskraft.node.config.keyring import DerivedKeys, Keyring
+from deskraft.node.delivery.runner import OutboxRunner
+from deskraft.node.replica import Replica
+from deskraft.node.runtime.garbage_collector import Collector
+from deskraft.node.runtime.loop_lag import LoopLag
+from deskraft.node.transport.certificates import Certificates
+
+if TYPE_CHECKING:
+    from deskraft.node.runtime.tracing import Tracing
+
+
+T = TypeVar("T")
+
+
+class FeatureServices:
+    """Objects that belong to one feature, by class: `services.features[EventHub]`. Lower layers hold them without importing them."""
+
+    def __init__(self, *services: object) -> None:
+        self._by_class = {type(service): service for service in services}
+
+    def __getitem__(self, kind: type[T]) -> T:
+        return cast("T", self._by_class[kind])
+
+    def __setitem__(self, kind: type[T], service: T) -> None:
+        self._by_class[kind] = service
+
+
+@dataclass(slots=True, kw_only=True)
+class CoreServices:
+    """The node's replica and the helpers around it. `budget_seconds` is for the cluster's part of a request.
+
+    `config` and what is made from it change while the node runs: `api.cluster.reload`.
+    """
+
+    replica: Replica
+    config: Config
+    node_id: str
+    secret: Keyring
+    fingerprint_keys: DerivedKeys
+    response_cache: ResponseCache
+    booking_texts: BookingTexts
+    metrics: RequestMetrics
+    access_log: AccessLog
+    collector: Collector
+    loop_lag: LoopLag
+    origins: Origins
+    concurrency: ConcurrencyLimits
+    budget_seconds: float
+    deadlines: Deadlines
+    certificates: Certificates
+    features: FeatureServices
+    outbox: OutboxRunner | None = None  # of a node that is a process
+    backups: ScheduledBackups | None = None  # the same
+    tracing: Tracing | None = None
+    rate_limiter: RateLimiter = field(default_factory=RateLimiter)
+    write_slices: WriteSlices = field(default_factory=WriteSlices)
+    reloading: asyncio.Lock = field(default_factory=asyncio.Lock)

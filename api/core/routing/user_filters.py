@@ -1,0 +1,57 @@
+"""Query parameters that select users, in lists, exports and the audit log."""
+
+from __future__ import annotations
+
+from deskraft.api.core.problems import parameter_error
+from deskraft.api.core.routing.endpoint import Parameter, choice
+from deskraft.api.core.views.people import search_key, searched_text
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.statemachine.state import State
+
+MAX_SEARCH_CHARACTERS = 64
+
+
+def _parse_search(text: str) -> str:
+    return search_key(_bounded("search", text))
+
+
+def _bounded(name: str, text: str) -> str:
+    if not 0 < len(text) <= MAX_SEARCH_CHARACTERS:
+        raise parameter_error(name, f"must have 1 to {MAX_SEARCH_CHARACTERS} characters")
+    return text
+
+
+SEARCH = Parameter(
+    "search",
+    "Parts of the login or the display name, or the whole id.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
+    _parse_search,
+)
+ROLE = choice("role", ("user", "admin"), "Only users with this role.")
+STAFF = choice("staff", ("yes", "no"), "Only users who are staff of some space, or of none.")
+BLOCKED = choice("blocked", ("yes", "no"), "Only users who are blocked, or are not.")
+SUBJECT = Parameter(
+    "subject",
+    "Only what was done to this id.",
+    {"type": "string", "minLength": 1, "maxLength": MAX_SEARCH_CHARACTERS},
+    lambda text: _bounded("subject", text),
+)
+
+
+def matches(user: User, search: str) -> bool:
+    """Whether each word of a parsed search occurs in the user's login or name."""
+    text = searched_text(user)
+    return all(word in text for word in search.split())
+
+
+def is_wanted(user: User, state: State, search: str | None, role: str | None, blocked: str | None) -> bool:
+    """Whether a filter lets a user through."""
+    if is_erased(user) or (role is not None and user.role != role):
+        return False
+    if search is not None and search != user.id and not matches(user, search):
+        return False
+    if blocked is None:
+        return True
+    account_status = state.accounts.statuses.get(user.id)
+    return (account_status is not None and account_status.blocked_at_ms > 0) == (blocked == "yes")

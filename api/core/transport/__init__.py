@@ -1,0 +1,1 @@
+"""Connections, limits, caching and responses. Knows nothing of bookings."""

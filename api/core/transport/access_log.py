@@ -1,0 +1,140 @@
+"""The access log: one line per request, or only for refused and failed ones (`access_log` in cluster.yml).
+
+A line has the route, never the path or query, which can hold calendar secrets and search terms. Tokens,
+bodies and logins are omitted; users appear by id.
+
+Lines are buffered in memory. A thread passes them to `logging` (logger `deskraft.access`) several times a
+second, so a slow disk or a full pipe delays no response. Lines beyond MAX_WAITING are counted and dropped.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+from concurrent.futures import ThreadPoolExecutor
+from time import time
+from typing import NamedTuple, cast
+
+from aiohttp import web
+from aiohttp.abc import AbstractAccessLogger
+
+from deskraft.api.core.transport.client_address import client_of
+from deskraft.api.core.transport.responses import INDEX_HEADER, REQUEST_HEADER
+from deskraft.node.config.web import WebConfig
+from deskraft.node.runtime.logs import request_id_of
+
+MAX_WAITING = 5_000
+TURN_SECONDS = 0.2
+MAX_METHOD_CHARACTERS = 16
+REFUSED = (401, 403, 429)
+
+log = logging.getLogger("deskraft.access")
+
+
+class RequestInfo(NamedTuple):
+    """What the dispatcher records about a request. `id` is also in the response."""
+
+    id: str
+    route: str
+
+
+_BROKEN = RequestInfo("-", "-")  # HTTP that cannot be read never reaches a dispatcher, and has no headers
+REQUEST_INFO = web.RequestKey("info", RequestInfo)
+PERSON = web.RequestKey("person", str)  # the id of the user whom the access token speaks for
+_ID = web.RequestKey("id", str)
+
+
+def id_of(request: web.BaseRequest) -> str:
+    """The id of a request: by its idempotency key, or random. It is made only when a line or a span needs it."""
+    if _ID not in request:
+        request[_ID] = request_id_of(request.headers.get("Idempotency-Key") or os.urandom(16).hex())
+    return request[_ID]
+
+
+class AccessLog:
+    """The access log of one node."""
+
+    def __init__(self, config: WebConfig) -> None:
+        self.config = config
+        self._lines: list[tuple[float, str]] = []  # when it ended, in seconds since 1970, and the text
+        self._left_out = 0
+        self._turn: asyncio.TimerHandle | None = None
+        self._writing: asyncio.Future[None] | None = None
+        self._thread = ThreadPoolExecutor(1, "access log")
+
+    @property
+    def enabled(self) -> bool:
+        """Whether the access log is on."""
+        return self.config.access_log != "off"
+
+    def should_log(self, route: str, status: int) -> bool:
+        """Whether such a response is logged. "Not ready" in reply to a probe does not count as a failure."""
+        kind = self.config.access_log
+        if kind == "errors":
+            return status in REFUSED or (status >= 500 and route != "/readyz")
+        return kind == "all"
+
+    def note(self, request: web.BaseRequest, response: web.StreamResponse, seconds: float) -> None:
+        """Buffer the line of a finished request, if the dispatcher marked it for logging."""
+        if REQUEST_HEADER not in response.headers and self.config.access_log != "all":
+            return  # most requests; a missing key of the request would cost an exception
+        info = request.get(REQUEST_INFO, _BROKEN)
+        if info is _BROKEN and self.config.access_log != "all":
+            return
+        if len(self._lines) >= MAX_WAITING:
+            self._left_out += 1
+            return
+        address = request.remote if info is _BROKEN else client_of(request, self.config).address
+        line = (
+            f"event=request id={info.id} method={request.method[:MAX_METHOD_CHARACTERS]} route={info.route} status={response.status} "
+            f"ms={seconds * 1000:.0f} bytes={response.body_length} address={address or '-'} "
+            f"person={request.get(PERSON, '-')} index={response.headers.get(INDEX_HEADER, 0)}"
+        )
+        self._lines.append((time(), line))
+        if self._turn is None:
+            self._turn = asyncio.get_running_loop().call_later(TURN_SECONDS, self._take_turn)
+
+    def _take_turn(self) -> None:
+        loop = asyncio.get_running_loop()
+        if self._writing is not None and not self._writing.done():  # the reader of the log is slow
+            self._turn = loop.call_later(TURN_SECONDS, self._take_turn)
+            return
+        self._turn = None
+        self._writing = loop.run_in_executor(self._thread, _write, *self._taken())
+
+    def _taken(self) -> tuple[list[tuple[float, str]], int]:
+        taken = self._lines, self._left_out
+        self._lines, self._left_out = [], 0
+        return taken
+
+    def close(self) -> None:
+        """Flush the remaining lines without waiting."""
+        if self._turn is not None:
+            self._turn.cancel()
+            self._turn = None
+            self._thread.submit(_write, *self._taken())
+        self._thread.shutdown(wait=False)
+
+
+def _write(lines: list[tuple[float, str]], left_out: int) -> None:
+    for at, line in lines:
+        record = log.makeRecord(log.name, logging.INFO, "", 0, line, (), None)
+        record.created, record.msecs = at, at % 1 * 1000
+        if log.isEnabledFor(logging.INFO):
+            log.handle(record)
+    if left_out:
+        log.warning("event=requests-left-out count=%d", left_out)
+
+
+class AccessLogger(AbstractAccessLogger):
+    """The hook that aiohttp calls after each response. `logger` is the node's `AccessLog`."""
+
+    def log(self, request: web.BaseRequest, response: web.StreamResponse, time: float) -> None:
+        """Pass it on; `time` is how many seconds it took."""
+        cast("AccessLog", self.logger).note(request, response, time)
+
+    @property
+    def enabled(self) -> bool:
+        """Whether the access log is on."""
+        return cast("AccessLog", self.logger).enabled

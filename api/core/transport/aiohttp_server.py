@@ -1,0 +1,345 @@
+"""Connection limits, backpressure, and responses to malformed HTTP.
+
+Connections and the journal share file descriptors, so unlimited connections could stop the node. One over the
+limit gets a short 503 and is closed. One address may hold half of the connections (or what `limits` sets),
+unless it is local or a trusted proxy.
+
+A client that does not read costs memory. aiohttp holds back its next request while the write buffer is full.
+It is disconnected after UNREAD_SECONDS without progress. When all buffers together exceed MAX_UNSENT_BYTES,
+the largest are dropped first. The kernel queues at most MAX_QUEUED_BYTES per connection; by default it would
+take up to 4 MiB from memory that peer links also need.
+
+A client that sends slowly has `keepalive_timeout` for its headers, and the request's deadline for its body.
+
+On malformed HTTP, aiohttp replies with plain text and its version, and logs a traceback. Here the reply is a
+problem document (through `aiohttp_internals`), logged at debug level.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import socket
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from typing import Any, cast
+
+from aiohttp import web
+from aiohttp.http_exceptions import HttpProcessingError
+
+from deskraft.api.core.problems import MEDIA_TYPE, ApiError
+from deskraft.api.core.transport.aiohttp_internals import advance_pipeline, discard_pipeline, handler_factory
+from deskraft.api.core.transport.client_address import is_loopback
+from deskraft.api.core.transport.responses import INDEX_HEADER, problem_response
+from deskraft.node.replica import Replica
+from deskraft.node.runtime.garbage_collector import drop_frames
+from deskraft.node.runtime.timers import until_next
+from deskraft.node.runtime.uncaught_exceptions import raise_from_task
+from deskraft.node.transport.certificates import Certificate
+from deskraft.node.transport.tls_server import TlsServer
+
+MAX_CONNECTIONS = 12_000  # of which api/delivery/events/hub.py may take 10,000
+UNREAD_SECONDS = 10.0  # beyond it: a connection that reads none of its responses is closed
+MAX_UNSENT_BYTES = 64 << 20
+MAX_QUEUED_BYTES = 128 << 10
+TCP_NOTSENT_LOWAT = 25  # of linux/tcp.h; `socket` lacks it where Python was built for an old glibc
+SWEEP_SECONDS = 1.0
+TLS_SECONDS = 10.0  # for the first byte of a connection, and for its handshake
+MAX_BEGINNING = 1_000  # connections that have not come so far
+
+log = logging.getLogger("deskraft.api")
+
+
+class _Connection(asyncio.Protocol):
+    """Applies the limits to one connection, and passes its events on to aiohttp's protocol."""
+
+    __slots__ = ("_handler", "_progress_at", "_server", "_transport", "_unsent_bytes", "address", "used")
+
+    def __init__(self, server: _Server) -> None:
+        self._server = server
+        self._handler: web.RequestHandler | None = None  # None if refused or lost
+        self._transport: asyncio.Transport | None = None
+        self._progress_at = 0.0  # when the client last read from the write buffer
+        self._unsent_bytes = 0
+        self.address = ""
+        self.used = False  # whether the client has sent anything
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Start serving, unless there are too many connections already."""
+        transport = cast("asyncio.Transport", transport)  # uvloop's transports do not subclass it
+        self.address = _peer_of(transport)
+        if not self._server.admit(self):
+            transport.write(_too_many(self._server.replica.applied_index))
+            transport.close()
+            return
+        self._transport = transport
+        self._handler = self._server.create_handler()
+        transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, MAX_QUEUED_BYTES)
+        self._handler.connection_made(transport)
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        """Free the connection's slot."""
+        if self._handler is not None:
+            self._server.release(self)
+            # Deferred: aiohttp's loop fails if the connection is lost between the arrival of a request and its own wake-up.
+            asyncio.get_running_loop().call_soon(_end_handler, self._handler)
+            self._handler = self._transport = None
+
+    def data_received(self, data: bytes) -> None:
+        """Pass the data to aiohttp."""
+        if self._handler is not None:
+            self.used = True
+            self._handler.data_received(data)
+
+    def eof_received(self) -> None:
+        """The client has closed its side."""
+        if self._handler is not None:
+            self._handler.eof_received()
+
+    def pause_writing(self) -> None:
+        """The write buffer is full."""
+        if self._handler is not None:
+            self._handler.pause_writing()
+
+    def resume_writing(self) -> None:
+        """The write buffer has drained below its low-water mark."""
+        if self._handler is not None:
+            self._progress_at = asyncio.get_running_loop().time()
+            self._handler.resume_writing()
+
+    def unsent_bytes(self, now: float) -> int:
+        """Bytes buffered for the client. Closes the connection when the client has read none for UNREAD_SECONDS."""
+        if self._transport is None:
+            return 0
+        unsent_bytes = self._transport.get_write_buffer_size()
+        if unsent_bytes < self._unsent_bytes or not self._unsent_bytes:
+            self._progress_at = now
+        self._unsent_bytes = unsent_bytes
+        if unsent_bytes and now - self._progress_at >= UNREAD_SECONDS:
+            self.abort()
+            return 0
+        return unsent_bytes
+
+    def abort(self) -> None:
+        """End the connection and drop its write buffer."""
+        if self._transport is not None:
+            self._transport.abort()
+
+
+def _end_handler(handler: web.RequestHandler) -> None:
+    # With an exception, a waiting writer's future would raise, and form a cycle with its traceback that holds the whole response and may
+    # never be freed (`node.runtime.garbage_collector`). Without one the writer wakes, and its next write fails.
+    handler.connection_lost(None)
+    discard_pipeline(handler)
+
+
+class _Server(web.Server):
+    """Creates and counts the connections."""
+
+    app_handler: Callable[[web.BaseRequest], Awaitable[web.StreamResponse]]  # set by `ApiRunner.setup`
+
+    def __init__(
+        self,
+        replica: Replica,
+        max_connections: int,
+        max_per_address: int,
+        trusted: Callable[[str], bool],
+        *,
+        handler_cancellation: bool = False,
+        **options: Any,
+    ) -> None:
+        super().__init__(self._serve, handler_cancellation=handler_cancellation, **options)
+        self.replica = replica
+        self.admitted: set[_Connection] = set()
+        self.create_handler = handler_factory(self, options, self._error_response)
+        self._max_connections = max_connections
+        self._max_per_address = max_per_address
+        self._trusted = trusted  # whether an address may hold any number of connections
+        self._by_address: Counter[str] = Counter()
+
+    def __call__(self) -> _Connection:  # type: ignore[override]  # sites need only an asyncio protocol
+        """A protocol for a new connection."""
+        return _Connection(self)
+
+    def admit(self, connection: _Connection) -> bool:
+        """Count a new connection, unless it is over a limit."""
+        address = connection.address
+        if len(self.admitted) >= self._max_connections or (
+            self._by_address[address] >= self._max_per_address and not self._trusted(address)
+        ):
+            return False
+        self.admitted.add(connection)
+        self._by_address[address] += 1
+        return True
+
+    def release(self, connection: _Connection) -> None:
+        """An admitted connection has ended."""
+        self.admitted.remove(connection)
+        self._by_address[connection.address] -= 1
+        if not self._by_address[connection.address]:
+            del self._by_address[connection.address]
+
+    def sweep(self, now: float) -> None:
+        """Disconnect clients that do not read. Called every SWEEP_SECONDS."""
+        buffers = Counter(
+            {connection: size for connection in self.admitted if (size := connection.unsent_bytes(now))}
+        )
+        excess_bytes = buffers.total() - MAX_UNSENT_BYTES
+        for connection, size in buffers.most_common():
+            if excess_bytes <= 0:
+                return
+            connection.abort()
+            excess_bytes -= size
+
+    async def _serve(self, request: web.BaseRequest) -> web.StreamResponse:
+        if advance_pipeline(request):
+            await asyncio.sleep(0)  # from Python 3.12 on, aiohttp runs pipelined requests without yielding
+        return await self.app_handler(request)
+
+    def _error_response(self, status: int, error: BaseException | None) -> web.StreamResponse:
+        code = "bad-request" if status < 500 else "internal"
+        log.log(logging.DEBUG if status < 500 else logging.ERROR, "event=bad-request", exc_info=error)
+        drop_frames(error)
+        response = problem_response(
+            ApiError(code, headers={"Connection": "close"}), self.replica.applied_index
+        )
+        response.force_close()
+        return response
+
+
+def _is_server_error(record: logging.LogRecord) -> bool:
+    """A filter for aiohttp's log. aiohttp reads the rest of a body after the response; a malformed one is the client's error."""
+    error = record.exc_info[1] if record.exc_info else None
+    if not isinstance(error, (web.RequestPayloadError, HttpProcessingError)):
+        return True
+    log.debug("event=bad-request: %r", str(error))
+    drop_frames(error)
+    return False
+
+
+class ApiRunner(web.ServerRunner):
+    """Runs an application as `web.AppRunner` does and with the same `options`, behind the limits of this module."""
+
+    def __init__(
+        self,
+        app: web.Application,
+        replica: Replica,
+        *,
+        max_connections: int = MAX_CONNECTIONS,
+        max_per_address: int = 0,
+        trusted: Callable[[str], bool] = is_loopback,
+        handle_signals: bool = False,
+        shutdown_timeout: float = 60.0,
+        **options: Any,
+    ) -> None:
+        self.app = app
+        self._api_server = _Server(
+            replica, max_connections, max_per_address or max_connections // 2, trusted, **options
+        )
+        self._sweeper: asyncio.Task[None] | None = None
+        super().__init__(self._api_server, handle_signals=handle_signals, shutdown_timeout=shutdown_timeout)
+
+    async def setup(self) -> None:
+        """Start the application."""
+        app_runner = web.AppRunner(self.app)
+        await app_runner.setup()
+        assert app_runner.server is not None
+        self._api_server.app_handler = app_runner.server.request_handler
+        self._api_server.request_factory = app_runner.server.request_factory
+        logging.getLogger("aiohttp.server").addFilter(_is_server_error)
+        await super().setup()
+        self._sweeper = asyncio.create_task(_sweep(self._api_server))
+        self._sweeper.add_done_callback(raise_from_task)
+
+    async def shutdown(self) -> None:
+        """Called by `cleanup` once no further request is accepted."""
+        for connection in list(self._api_server.admitted):
+            if not connection.used:
+                connection.abort()  # aiohttp would keep a new connection, drop its request, and delay shutdown
+        await self.app.shutdown()
+
+    async def cleanup(self) -> None:
+        """End all connections and stop the application."""
+        if self._sweeper is not None:
+            self._sweeper.cancel()
+        await super().cleanup()
+        await self.app.cleanup()
+
+
+class TlsSite(web.BaseSite):
+    """HTTPS and HTTP on one port. `certificate` is asked for each connection; whether a request may come in clear is checked by its dispatcher."""
+
+    def __init__(
+        self,
+        runner: ApiRunner,
+        host: str,
+        port: int,
+        certificate: Callable[[], Certificate],
+        *,
+        backlog: int = 128,
+    ) -> None:
+        super().__init__(runner, backlog=backlog)
+        self._api_runner = runner
+        self._address = host, port
+        self._listen_backlog = backlog
+        self._certificate = certificate
+        self._listener: TlsServer | None = None
+
+    @property
+    def name(self) -> str:
+        """Its address."""
+        return "https://{}:{}".format(*self._address)
+
+    async def start(self) -> None:
+        """Listen. Raises OSError when the port is taken."""
+        await super().start()
+        make_protocol = self._api_runner.server
+        assert make_protocol is not None
+        self._listener = TlsServer(
+            make_protocol,
+            context=lambda: self._certificate().server,
+            in_clear=lambda: True,
+            on_refused=lambda why: log.debug("event=no-tls: %s", why),
+            seconds=TLS_SECONDS,
+            most=MAX_BEGINNING,
+        )
+        await self._listener.start(*self._address, self._listen_backlog)
+
+    async def stop(self) -> None:
+        """Listen no more."""
+        if self._listener is not None:
+            self._listener.close()
+        await super().stop()
+
+
+async def _sweep(server: _Server) -> None:
+    while True:
+        await asyncio.sleep(until_next(SWEEP_SECONDS))
+        server.sweep(asyncio.get_running_loop().time())
+
+
+def _peer_of(transport: asyncio.BaseTransport) -> str:
+    peer = transport.get_extra_info("peername")
+    return str(peer[0]) if isinstance(peer, tuple) else "unknown"
+
+
+def _too_many(index: int) -> bytes:
+    refusal = ApiError(
+        "unavailable",
+        "This node has too many connections. Try another node.",
+        headers={"Connection": "close"},
+    )
+    body = refusal.encode()
+    headers = {
+        "Content-Type": MEDIA_TYPE,
+        "Content-Length": str(len(body)),
+        INDEX_HEADER: str(index),
+        **refusal.headers,
+    }
+    lines = [
+        "HTTP/1.1 503 Service Unavailable",
+        *(f"{name}: {value}" for name, value in headers.items()),
+        "",
+        "",
+    ]
+    return "\r\n".join(lines).encode() + body

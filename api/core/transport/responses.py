@@ -1,0 +1,95 @@
+"""Builds HTTP responses. Constant headers are prepared once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from aiohttp import web
+from multidict import CIMultiDict
+
+from deskraft.api.core import problems
+from deskraft.api.core.json_encoding import encode
+from deskraft.api.core.transport.content import Content
+
+INDEX_HEADER = "Deskraft-Index"
+DIGEST_HEADER = "Deskraft-Digest"
+REQUEST_HEADER = "Deskraft-Request"
+_SERVER = "deskraft"  # instead of the name and version of the library
+
+
+def _prepared(media_type: str) -> CIMultiDict[str]:
+    return CIMultiDict(
+        {
+            "Content-Type": media_type,
+            "Cache-Control": "no-store",
+            "X-Content-Type-Options": "nosniff",
+            "Server": _SERVER,
+        }
+    )
+
+
+def _prepared_data(media_type: str) -> CIMultiDict[str]:
+    """Opened as a page it may load nothing, and nobody may frame it."""
+    headers = _prepared(media_type)
+    headers["Content-Security-Policy"] = "default-src 'none'; base-uri 'none'; frame-ancestors 'none'"
+    return headers
+
+
+_JSON_HEADERS = _prepared_data("application/json")
+_PROBLEM_HEADERS = _prepared_data(problems.MEDIA_TYPE)
+
+
+class ContentResponse(web.Response):
+    """A response whose body may come from the cache."""
+
+    content: Content
+
+
+def json_response(
+    view: Any, index: int, *, status: int = 200, extra: Iterable[tuple[str, str]] = ()
+) -> web.Response:
+    """A structure as JSON."""
+    return raw_json_response(encode(view), index, status=status, extra=extra)
+
+
+def raw_json_response(
+    body: bytes | Content, index: int, *, status: int = 200, extra: Iterable[tuple[str, str]] = ()
+) -> web.Response:
+    """JSON that is bytes already."""
+    content = body if isinstance(body, Content) else Content(body)
+    headers = _JSON_HEADERS.copy()
+    headers[INDEX_HEADER] = str(index)
+    if extra:
+        headers.extend(extra)
+    response = ContentResponse(body=content.body, status=status, headers=headers)
+    response.content = content
+    return response
+
+
+def problem_response(refusal: problems.ApiError, index: int) -> web.Response:
+    """A refusal as problem+json."""
+    headers = CIMultiDict(_PROBLEM_HEADERS)
+    headers[INDEX_HEADER] = str(index)
+    headers.extend(refusal.headers)
+    return web.Response(body=refusal.encode(), status=refusal.status, headers=headers)
+
+
+def empty_response(index: int, *, status: int = 204, extra: Iterable[tuple[str, str]] = ()) -> web.Response:
+    """No content."""
+    headers = CIMultiDict({INDEX_HEADER: str(index), "Server": _SERVER, "Cache-Control": "no-store"})
+    headers.extend(extra)
+    return web.Response(status=status, headers=headers)
+
+
+def content_response(
+    body: bytes, media_type: str, index: int, *, extra: Iterable[tuple[str, str]] = ()
+) -> web.Response:
+    """A page, a script or plain text."""
+    headers = _prepared(media_type)
+    headers[INDEX_HEADER] = str(index)
+    headers["Cache-Control"] = "no-cache"
+    headers.extend(extra)
+    response = ContentResponse(body=body, headers=headers)
+    response.content = Content(body)
+    return response

@@ -1,0 +1,1 @@
+"""Turns records of the state into response types."""

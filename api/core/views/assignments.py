@@ -1,0 +1,101 @@
+"""Fixed desks as responses show them, and their holders as people who are present."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+
+from deskraft.api.core.local_time import window_of
+from deskraft.api.core.views.people import person_view
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.archive.sweep import cutoff_cell
+from deskraft.statemachine.booking.assignments.days import within
+from deskraft.statemachine.booking.assignments.model import NO_END, Assignment
+from deskraft.statemachine.booking.assignments.rules import booked_days
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
+from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.state import State
+from deskraft.wire.assignments import AssignmentView, ReleasedView
+from deskraft.wire.spaces import WEEKDAYS
+
+
+class Presence(Booking, frozen=True, tag="presence"):
+    """A holder's day at a fixed desk, in the form of a booking whose id is the assignment's. For reads only."""
+
+
+def date_text(day: int) -> str:
+    """An ordinal as 2026-12-01."""
+    return date.fromordinal(day).isoformat()
+
+
+def weekday_names(weekdays: int) -> list[str]:
+    """From Monday on."""
+    return [name for bit, name in enumerate(WEEKDAYS) if weekdays >> bit & 1]
+
+
+def weekday_bits(names: Iterable[str]) -> int:
+    """Inverse of `weekday_names`."""
+    return sum(1 << WEEKDAYS.index(name) for name in set(names))
+
+
+def assignment_view(
+    state: State, assignment: Assignment, now_ms: int, *, past: bool = False
+) -> AssignmentView:
+    """`past`: with the released dates before today too."""
+    store, user = state.assignments, state.accounts.users.get(assignment.user_id)
+    holder = person_view(user) if user is not None and user.login_key else None
+    is_over = store.is_over(assignment, now_ms)
+    today = store.today(assignment.space_id, now_ms)
+    ranges = assignment.released if past else () if is_over else within(assignment.released, today, NO_END)
+    released = [
+        ReleasedView(
+            date_text(first),
+            date_text(last),
+            [date_text(day) for day in booked_days(state, assignment, max(first, today), last, now_ms)],
+        )
+        for first, last in ranges
+    ]
+    return AssignmentView(
+        id=assignment.id,
+        space_id=assignment.space_id,
+        seat_id=assignment.seat_id,
+        user_id=None if holder is None else holder.id,
+        user=holder,
+        first=date_text(assignment.first_day),
+        until=None if assignment.last_day == NO_END else date_text(assignment.last_day),
+        weekdays=weekday_names(assignment.weekdays),
+        status="ended" if is_over else "active",
+        released=released,
+        revision=assignment.revision,
+    )
+
+
+def presences(state: State, space: Space, on: date, seat_id: str) -> list[Presence]:
+    """Who has a seat as their fixed desk during the opening hours of a date. Beyond the space's retention period they are anonymous."""
+    desks = list(
+        state.assignments.reaching(space.id, seat_id, (on.toordinal() - 1 - EPOCH_DAY) * CELLS_PER_DAY)
+    )
+    return presences_at(state, space, on, desks) if desks else []
+
+
+def presences_at(state: State, space: Space, on: date, desks: Iterable[Assignment]) -> list[Presence]:
+    """The same for some assignments of a space."""
+    store = state.assignments
+    rules = state.spaces.rules.get(space.id)
+    start, slots = window_of(space, on, rules)
+    end = start + slots * space.slot_cells
+    months = 0 if rules is None else rules.keep_history_months
+    is_forgotten = months and end < cutoff_cell(state.now_ms, months)
+    period, found = store.period(space.id, start, end), []
+    for each in desks:
+        if bits := period.held_by(each):
+            cells = start + (bits & -bits).bit_length() - 1, start + bits.bit_length()
+            user_id, made_ms = ERASED if is_forgotten else each.user_id, each.since_cell * CELL_MS
+            found.append(
+                Presence(
+                    each.id, space.id, each.seat_id, user_id, *cells, "confirmed", made_ms, 0, each.revision
+                )
+            )
+    return found

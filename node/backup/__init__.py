@@ -1,0 +1,1 @@
+"""Scheduled backups, their verification, and offline recovery."""

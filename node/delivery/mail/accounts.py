@@ -1,0 +1,155 @@
+"""Account mails: invitations, password resets and notices of account changes. `mail_content.py` has the invariants of all mails."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from deskraft.node.delivery.localization import Language, length
+from deskraft.node.delivery.mail.content import Fact, MailContent
+from deskraft.statemachine.accounts.factors.model import CodesThrottled, FactorsChanged
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced
+from deskraft.statemachine.accounts.tokens.model import TokenMade
+from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
+from deskraft.statemachine.limits import LAPSE_NOTICE_DAYS, RESET_MS
+from deskraft.statemachine.protocol import Event
+
+
+class _Words(NamedTuple):
+    invited: tuple[str, str]  # subject, opening
+    asked: tuple[str, str]
+    once: str
+    register: str
+    by_command: str
+    ignore: str
+    not_me: tuple[str, str]  # what the link does, what it is called
+    reset: tuple[str, str]
+    lapsing: tuple[str, str]
+    choose: str
+    reset_once: str
+    reset_command: str
+    reset_ignore: str
+    changed: dict[type, tuple[str, str]]
+    warning: str
+
+
+_WORDS: dict[Language, _Words] = {
+    "en": _Words(
+        invited=("Your invitation to Deskraft ({cluster})", "You are invited to create an account and book desks."),
+        asked=("Create your account", "Finish creating your account to start booking desks."),
+        once="This invitation can be used once and expires in {time}.",
+        register="Create an account",
+        by_command="To use it, run: deskraft register LOGIN --invitation {code}",
+        ignore="If you did not request this, ignore this email. No account will be created.",
+        not_me=("If you did not request this, let us know and we will stop emailing this address for six months.", "This was not me"),
+        reset=("Choose a new password", "We received a request to reset the password for {login}."),
+        lapsing=("Your account will be deleted", "The account {login} has not been used for a long time. To keep it, log in within {days} days."),
+        choose="Choose a new password",
+        reset_once="This link can be used once and expires in {time}. You will be logged out everywhere.",
+        reset_command="Run: deskraft forgot --code {code}",
+        reset_ignore="If you did not request this, ignore this email. Your password will not change.",
+        changed={
+            FactorsChanged: (
+                "Your two-factor authentication settings changed",
+                "A verification method for {login} was changed, or a recovery code was used.",
+            ),
+            CodesThrottled: (
+                "Failed attempts to log in to your account",
+                "Someone passed the first login step for {login}, then entered several incorrect verification codes.",
+            ),
+            PasswordChanged: ("Your password was changed", "The password for {login} was changed."),
+            PasswordReset: ("Your password was reset", "An administrator reset the password for {login}."),
+            TokenMade: ("New access token", "An access token was created for {login}. It lets an app act on your behalf."),
+            AddressReplaced: ("Your email address was changed", "Emails for {login} are no longer sent to this address."),
+        },
+        warning="If this was not you, log out everywhere, change your password and contact an administrator.",
+    ),
+    "ru": _Words(
+        invited=("Приглашение в Deskraft ({cluster})", "Вас приглашают создать аккаунт, чтобы бронировать места."),
+        asked=("Создайте аккаунт", "Завершите регистрацию, чтобы бронировать места."),
+        once="Приглашение одноразовое. Срок действия: {time}.",
+        register="Создать аккаунт",
+        by_command="Чтобы воспользоваться им, выполните команду: deskraft register LOGIN --invitation {code}",
+        ignore="Если вы не регистрировались, проигнорируйте это письмо: аккаунт не будет создан.",
+        not_me=("Если вы не регистрировались, сообщите нам, и мы на полгода прекратим отправку писем на этот адрес.", "Это не я"),
+        reset=("Придумайте новый пароль", "Мы получили запрос на сброс пароля для аккаунта {login}."),
+        lapsing=("Ваш аккаунт будет удалён", "Аккаунтом {login} давно не пользовались. Чтобы сохранить его, войдите в течение {days} дней."),
+        choose="Придумать новый пароль",
+        reset_once="Ссылка одноразовая. Срок действия: {time}. Все сеансы будут завершены.",
+        reset_command="Выполните команду: deskraft forgot --code {code}",
+        reset_ignore="Если вы не запрашивали сброс, проигнорируйте это письмо: пароль останется прежним.",
+        changed={
+            FactorsChanged: (
+                "Настройки двухфакторной аутентификации изменены",
+                "В аккаунте {login} изменён способ подтверждения входа или использован резервный код.",
+            ),
+            CodesThrottled: (
+                "Неудачные попытки входа в аккаунт",
+                "Кто-то прошёл первый шаг входа в аккаунт {login} и ввёл несколько неверных кодов.",
+            ),
+            PasswordChanged: ("Пароль изменён", "Пароль от аккаунта {login} изменён."),
+            PasswordReset: ("Пароль сброшен", "Администратор сбросил пароль от аккаунта {login}."),
+            TokenMade: ("Новый токен доступа", "Для аккаунта {login} создан токен доступа. С ним приложение может действовать от вашего имени."),
+            AddressReplaced: ("Адрес изменён", "Письма для аккаунта {login} больше не приходят на этот адрес."),
+        },
+        warning="Если это были не вы, завершите все сеансы, смените пароль и сообщите администратору.",
+    ),
+}  # fmt: skip
+
+
+def inviting(
+    language: Language,
+    secret: str,
+    minutes: int,
+    cluster: str,
+    page_url: str,
+    *,
+    not_me_url: str = "",
+    asked: bool = False,
+) -> MailContent:
+    """The letter with an invitation that ends in so many minutes. `asked`: its reader has asked for it, or somebody with their address."""
+    words = _WORDS[language]
+    subject, opening = words.asked if asked else words.invited
+    ignore, link = words.not_me
+    not_me = Fact(link, not_me_url) if asked and not_me_url else None
+    remarks = [words.once.format(time=length(language, minutes))]
+    if not page_url:
+        remarks.append(words.by_command.format(code=secret))
+    if asked:
+        remarks.append(ignore if not_me else words.ignore)
+    page = Fact(words.register, f"{page_url}/#/join?invitation={secret}") if page_url else None
+    return MailContent(
+        language,
+        subject.format(cluster=cluster),
+        opening,
+        remarks=tuple(remarks),
+        code="" if page else secret,
+        not_me=not_me,
+        page=page,
+    )
+
+
+def resetting(language: Language, secret: str, login: str, page_url: str) -> MailContent:
+    """The letter with a link for a forgotten password."""
+    words = _WORDS[language]
+    subject, opening = words.reset
+    remarks = [words.reset_once.format(time=length(language, RESET_MS // 60_000)), words.reset_ignore]
+    if not page_url:
+        remarks.insert(0, words.reset_command.format(code=secret))
+    page = Fact(words.choose, f"{page_url}/#/reset?code={secret}") if page_url else None
+    opening = opening.format(login=login)
+    return MailContent(
+        language, subject, opening, remarks=tuple(remarks), code="" if page else secret, page=page
+    )
+
+
+def lapsing(language: Language, login: str) -> MailContent:
+    """The notice that an unused account will be erased. Without a link, as a warning."""
+    subject, opening = _WORDS[language].lapsing
+    return MailContent(language, subject, opening.format(login=login, days=LAPSE_NOTICE_DAYS))
+
+
+def warning(event: Event, language: Language, login: str) -> MailContent:
+    """The notice of a security-relevant change of the account. It has no link: such mails are what is forged."""
+    words = _WORDS[language]
+    subject, opening = words.changed[type(event)]
+    return MailContent(language, subject, opening.format(login=login), remarks=(words.warning,))

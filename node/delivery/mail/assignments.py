@@ -1,0 +1,88 @@
+"""Mails to the holder of a fixed desk."""
+
+from __future__ import annotations
+
+from datetime import date
+from typing import NamedTuple
+
+from deskraft.node.delivery.icalendar import label_of
+from deskraft.node.delivery.localization import Language, dates, weekdays
+from deskraft.node.delivery.mail.content import Fact, MailContent, plain
+from deskraft.statemachine.booking.assignments.model import (
+    EVERY_WEEKDAY,
+    NO_END,
+    AssignmentChange,
+    AssignmentChanged,
+)
+from deskraft.statemachine.state import State
+
+
+class _Words(NamedTuple):
+    changes: dict[AssignmentChange, tuple[str, str]]  # subject, opening
+    place: str
+    weekdays: str
+    first: str
+    last: str
+    dates: str
+    every_day: str
+    no_end: str
+    hint: str
+
+
+_WORDS: dict[Language, _Words] = {
+    "en": _Words(
+        changes={
+            "created": ("Your fixed desk: {place}", "This desk is assigned to you. You do not need to book it or check in."),
+            "shortened": ("Your fixed desk has a new last day: {place}", "After this date, others can book the desk."),
+            "ended": ("Your fixed desk has ended: {place}", "This desk is no longer assigned to you."),
+            "released": ("Days given away: {place}", "Others can book your fixed desk on these dates."),
+            "reclaimed": ("Days taken back: {place}", "Your fixed desk is yours again on these dates."),
+        },
+        place="Where",
+        weekdays="Days",
+        first="First day",
+        last="Last day",
+        dates="Dates",
+        every_day="Every day",
+        no_end="No end date",
+        hint="When you are away, you can give days to others in “My bookings”.",
+    ),
+    "ru": _Words(
+        changes={
+            "created": ("За вами закреплено место: {place}", "Это место закреплено за вами. Бронировать его и отмечаться не нужно."),
+            "shortened": ("Срок закрепления изменён: {place}", "После этой даты место смогут бронировать другие."),
+            "ended": ("Место откреплено: {place}", "Это место больше не закреплено за вами."),
+            "released": ("Дни отданы: {place}", "В эти дни ваше закреплённое место могут забронировать другие."),
+            "reclaimed": ("Дни возвращены: {place}", "В эти дни закреплённое место снова ваше."),
+        },
+        place="Где",
+        weekdays="Дни недели",
+        first="Первый день",
+        last="Последний день",
+        dates="Даты",
+        every_day="Каждый день",
+        no_end="Бессрочно",
+        hint="Если вас не будет, отдайте эти дни другим в разделе «Мои брони».",
+    ),
+}  # fmt: skip
+
+
+def assignment_email(event: AssignmentChanged, state: State, language: Language) -> MailContent:
+    """The mail about a change of a fixed desk."""
+    words, desk = _WORDS[language], event.assignment
+    space = state.spaces.by_id.get(desk.space_id)
+    place = plain(f"{space.name if space else desk.space_id}, {label_of(space, desk.seat_id)}")
+
+    def span(first: int, last: int) -> str:
+        return dates(language, date.fromordinal(first), date.fromordinal(last))
+
+    facts = [Fact(words.place, place), *(Fact(words.dates, span(*each)) for each in event.days)]
+    if event.what == "created":
+        days = words.every_day if desk.weekdays == EVERY_WEEKDAY else weekdays(language, desk.weekdays)
+        facts += Fact(words.weekdays, days), Fact(words.first, span(desk.first_day, desk.first_day))
+    if event.what in ("created", "shortened"):
+        last = words.no_end if desk.last_day == NO_END else span(desk.last_day, desk.last_day)
+        facts.append(Fact(words.last, last))
+    subject, opening = words.changes[event.what]
+    remarks = (words.hint,) if event.what == "created" else ()
+    return MailContent(language, subject.format(place=place), opening, tuple(facts), remarks=remarks)

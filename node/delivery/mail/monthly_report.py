@@ -1,0 +1,77 @@
+"""The report that staff gets by mail about the month that is over: when it is due, and what it says.
+
+A month is a number, `12 * year + month - 1`, as the log knows no calendar. It is over when that is so in every zone but the last few: at noon UTC on
+the first. The leader then has the log notify everybody who wants a report (`statemachine.delivery.notifications.rules.announce_reports`), once.
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from zoneinfo import ZoneInfo
+
+from babel.dates import format_date
+
+from deskraft.node.archive.reader import ArchiveReader
+from deskraft.node.booking_figures import Figures, Span, figures_of
+from deskraft.node.delivery.localization import Language, length
+from deskraft.node.delivery.mail.content import Fact, MailContent
+from deskraft.statemachine.booking.policies import is_staff
+from deskraft.statemachine.record import CELL_SECONDS
+from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.statemachine.state import State
+
+HALF_DAY_MS = 12 * 3_600_000
+_WORDS: dict[Language, tuple[str, str, str]] = {
+    "en": (
+        "Monthly report: {month}",
+        "How your spaces were used:",
+        "{bookings} bookings, {people} people, {time}; no-shows: {no_shows}, cancelled: {cancelled}",
+    ),
+    "ru": (
+        "{month}: итоги",
+        "Как использовались ваши коворкинги:",
+        "броней: {bookings}, людей: {people}, {time}; неявок: {no_shows}, отмен: {cancelled}",
+    ),
+}
+
+
+def month_at(now_ms: int) -> int:
+    """The month that is not over yet."""
+    at = datetime.fromtimestamp((now_ms - HALF_DAY_MS) // 1000, UTC)
+    return 12 * at.year + at.month - 1
+
+
+async def report_of(
+    state: State, archive: ArchiveReader | None, user_id: str, language: Language, month: int
+) -> MailContent | None:
+    """The letter to somebody about the spaces whose front desk they tend; None without any."""
+    spaces = [space for space in state.spaces.by_id.values() if is_staff(state, user_id, space.id)]
+    if not spaces:
+        return None
+    _, rows = await figures_of(state, archive, [_span(space, month) for space in spaces], "space")
+    subject, opening, line = _WORDS[language]
+    first = datetime(month // 12, month % 12 + 1, 1, tzinfo=UTC)
+    name = format_date(first, "LLLL y", language)
+    facts = tuple(
+        Fact(space.name, _describe(line, rows.get(space.id, Figures()), language)) for space in spaces
+    )
+    return MailContent(language, subject.format(month=name[:1].upper() + name[1:]), opening, facts)
+
+
+def _describe(line: str, figures: Figures, language: Language) -> str:
+    return line.format(
+        bookings=figures.bookings,
+        people=f"{figures.people}+" if figures.people_incomplete else figures.people,
+        time=length(language, figures.minutes),
+        no_shows=figures.no_shows,
+        cancelled=figures.cancelled,
+    )
+
+
+def _span(space: Space, month: int) -> Span:
+    zone = ZoneInfo(space.timezone)
+    first, end = (
+        int(datetime(each // 12, each % 12 + 1, 1, tzinfo=zone).timestamp()) // CELL_SECONDS
+        for each in (month, month + 1)
+    )
+    return Span(space, first, end)

@@ -1,0 +1,497 @@
+"""Bookings, indexed by user, user and day, seat and series; with their histories and notes."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterator, Sequence
+from operator import attrgetter
+
+from msgspec.structs import asdict, force_setattr, replace
+
+from deskraft.statemachine.accounts.users.model import ERASED, NOBODY
+from deskraft.statemachine.booking.bookings.model import (
+    LIVE,
+    Booking,
+    BookingChange,
+    BookingDetails,
+    FullBooking,
+)
+from deskraft.statemachine.booking.bookings.quota_totals import QuotaTotals
+from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.rooms.store import MeetingStore
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.keys import day_name, days_of
+from deskraft.statemachine.limits import GUEST_KEPT_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.inventory.store import NeverBookedStore
+from deskraft.statemachine.spaces.spaces.model import seat_name
+from deskraft.statemachine.store.interning import intern_number, intern_text
+from deskraft.statemachine.store.last_changes import LastChanges
+from deskraft.statemachine.store.paged_list import Pages, SplicedPages
+from deskraft.statemachine.store.pre_images import LivingViews
+from deskraft.statemachine.store.scan_meter import ScanMeter
+from deskraft.statemachine.store.timers import GUEST_DUE, Timers
+
+# Live bookings of one user and day that are kept as a tuple, which is copied for each change.
+MAX_DAY_TUPLE = 8
+FEW_DAYS = 8  # the UTC days of a local week
+_DAY_MS = 24 * 3600 * 1000
+_made_at = attrgetter("created_at_ms")
+
+LiveOfDay = tuple[str, ...] | dict[str, None]  # ids, oldest first; a dictionary exactly beyond MAX_DAY_TUPLE
+
+
+class BookingStore:
+    """Bookings, series and histories. A booking that ends or moves leaves every index in the same call."""
+
+    def __init__(
+        self,
+        views: LivingViews,
+        timers: Timers,
+        changes: LastChanges,
+        never_booked: NeverBookedStore,
+        meetings: MeetingStore,
+        meter: ScanMeter,
+    ) -> None:
+        self._meter = meter
+        self._meetings = meetings
+        self._never_booked = never_booked
+        self._views = views
+        self._changes = changes
+        self._timers = timers
+        self.by_id: dict[str, Booking] = {}
+        self.steps: Pages[BookingChange] = Pages()  # of all histories, in the order of the log
+        self.series: dict[str, Series] = {}
+        self.details: dict[str, BookingDetails] = {}  # by booking; only where something was written
+        # Derived from here on.
+        self.ids: SplicedPages[str] = SplicedPages()  # in the order in which they came
+        self.series_list: Pages[Series] = Pages()  # the same
+        self.series_by_user: dict[str, list[Series]] = {}  # oldest first
+        self.by_user: dict[str, list[str]] = {}  # oldest first
+        # Oldest first; of those that were ever changed.
+        self.steps_by_booking: dict[str, tuple[BookingChange, ...]] = {}
+        # By UTC day and user. A single id, the usual case, has no tuple around it.
+        self.live_by_day: dict[int, dict[str, LiveOfDay | str]] = {}
+        self.live_by_user: dict[str, LiveOfDay] = {}  # oldest first; those that are over may be left out
+        self._prune_at: dict[
+            str, int
+        ] = {}  # by user: the length of `live_by_user` at which it is pruned next
+        # By `seat_name` and UTC day of the start; by start.
+        self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
+        # Cancelled or released after they had begun, by `day_name` of the space and the start: the front desk shows them.
+        self.ended_early: dict[str, dict[str, None]] = {}
+        # Cancelled after some use, by `seat_name` of the space and the user: they count in quotas.
+        self.used_by_user: dict[str, dict[str, None]] = {}
+        self._totals = QuotaTotals()
+
+    def add(self, booking: Booking) -> None:
+        """Add a booking. The caller has claimed the cells of a live one."""
+        intern_fields(booking)
+        booking_id = booking.id
+        user_id = booking.user_id
+        self.by_id[booking_id] = booking
+        self.ids.append(booking_id)
+        if booking.space_id in self._never_booked.by_space:
+            self._never_booked.note_booking(booking.space_id, booking.seat_id)
+        day = booking.start_cell // CELLS_PER_DAY
+        days = (day,) if booking.end_cell <= (day + 1) * CELLS_PER_DAY else _days(booking)
+        self._note_change(booking, days)
+        if booking.cancelled_at_ms:
+            self._note_ended(booking)
+        if user_id in NOBODY:  # nobody looks these up by their user
+            if booking.status in LIVE:
+                self._note_seat(booking, day)
+            return
+        of_user = self.by_user.get(user_id)
+        if of_user is None:
+            self.by_user[user_id] = [booking_id]
+        else:
+            of_user.append(booking_id)
+        if booking.status in LIVE:
+            for day in days:
+                of_day = self.live_by_day.get(day)
+                if of_day is None:
+                    self.live_by_day[day] = {user_id: booking_id}
+                elif (others := of_day.get(user_id)) is None:
+                    of_day[user_id] = booking_id
+                elif isinstance(others, dict):
+                    others[booking_id] = None
+                elif isinstance(others, str):
+                    of_day[user_id] = _of_day((others, booking_id))
+                else:
+                    of_day[user_id] = _of_day((*others, booking_id))
+            self._note_live(booking, days[0])
+            self._totals.count(booking, 1)
+
+    def note_archived(self, booking: Booking) -> None:
+        """A new booking goes straight to the archive."""
+        self._never_booked.note_booking(booking.space_id, booking.seat_id)
+        self._note_change(booking, _days(booking))
+
+    def booked_cells(self, user_id: str, space_id: str, first: int, end: int) -> int:
+        """The cells of a user's live bookings in a space that begin in `[first, end)`."""
+        period = space_id, first, end
+        total = self._totals.get(user_id, period)
+        if total is not None and self._meter.context is None:
+            return total
+        # Charged whether or not the total is cached, as members' caches differ.
+        listed = self.live_during(user_id, days_of(first, end))
+        if total is None:
+            ids, total = set(listed), 0
+            for booking_id in ids:
+                booking = self.by_id[booking_id]
+                if first <= booking.start_cell < end and booking.space_id == space_id:
+                    total += booking.end_cell - booking.start_cell
+            if len(ids) > MAX_DAY_TUPLE:  # fewer are added up as fast as a total is kept
+                self._totals.put(user_id, period, total)
+        return total
+
+    def live_on(self, user_id: str, day: int) -> LiveOfDay:
+        """The ids of a user's live bookings that touch a UTC day, oldest first."""
+        of_day = self.live_by_day.get(day)
+        ids = () if of_day is None else of_day.get(user_id, ())
+        if isinstance(ids, str):
+            ids = (ids,)
+        self._meter.charge(1 + len(ids))
+        return ids
+
+    def days_with_bookings(self, start_cell: int, end_cell: int) -> Sequence[int]:
+        """The UTC days of `[start_cell, end_cell)` in order; of a very long range, only those on which somebody has a booking."""
+        days = days_of(start_cell, end_cell)
+        if len(days) <= FEW_DAYS or len(days) <= len(self.live_by_day):
+            return days
+        self._meter.walk(len(self.live_by_day))
+        return sorted(day for day in self.live_by_day if day in days)
+
+    def starting_in(self, user_id: str, start_cell: int, end_cell: int) -> Iterator[Booking]:
+        """A user's live bookings that start in `[start_cell, end_cell)`, day by day. Only the days that are reached are charged."""
+        for day in self.days_with_bookings(start_cell, end_cell):
+            first, end = max(start_cell, day * CELLS_PER_DAY), min(end_cell, (day + 1) * CELLS_PER_DAY)
+            for booking in map(self.by_id.__getitem__, self.live_on(user_id, day)):
+                if first <= booking.start_cell < end:
+                    yield booking
+
+    def live_during(self, user_id: str, days: Sequence[int]) -> list[str]:
+        """`live_on` of each of these days, joined: a booking is listed once for each day that it touches."""
+        found: list[str] = []
+        for of_day in map(self.live_by_day.get, days):
+            if of_day is not None and (ids := of_day.get(user_id)):
+                found += (ids,) if isinstance(ids, str) else ids
+        self._meter.walk((len(days) + len(found)) // 2)
+        return found
+
+    def _note_change(self, booking: Booking, days: Sequence[int]) -> None:
+        """Mark the views that show the booking, which touches these UTC days, as changed."""
+        changes = self._changes
+        changes.note(booking.user_id)
+        for day in days:
+            changes.note(day_name(booking.space_id, day))
+
+    def _note_live(self, booking: Booking, day: int) -> None:
+        """Enter a live booking that starts on a UTC day where its user's and its seat's are looked up."""
+        user_id, booking_id = booking.user_id, booking.id
+        mine = self.live_by_user.get(user_id)
+        if mine is None:
+            self.live_by_user[user_id] = (booking_id,)
+        elif isinstance(mine, dict):
+            mine[booking_id] = None
+            # At every doubling, so that those that are over do not gather.
+            if len(mine) >= self._prune_at.get(user_id, 2 * MAX_DAY_TUPLE):
+                self._prune(user_id, booking.created_at_ms)
+        else:
+            self.live_by_user[user_id] = _of_day((*mine, booking_id))
+        self._note_seat(booking, day)
+
+    def _note_seat(self, booking: Booking, day: int) -> None:
+        name = seat_name(booking.space_id, booking.seat_id)
+        days = self.live_by_seat.get(name)
+        if days is None:
+            self.live_by_seat[name] = {day: (booking.id,)}
+            return
+        others = days.get(day)
+        # Sorted by start, which is unique per seat, so the order does not depend on the order of moves.
+        if others is None:
+            days[intern_number(day)] = (booking.id,)
+        elif self.by_id[others[-1]].start_cell < booking.start_cell:
+            days[day] = (*others, booking.id)
+        else:
+            at = bisect_right(others, booking.start_cell, key=self._start_of)
+            days[day] = (*others[:at], booking.id, *others[at:])
+
+    def _start_of(self, booking_id: str) -> int:
+        return self.by_id[booking_id].start_cell
+
+    def upcoming_of(self, user_id: str, now_ms: int) -> LiveOfDay:
+        """The ids of a user's live bookings that have not ended, oldest first."""
+        ids = self._prune(user_id, now_ms)
+        self._meter.walk(len(ids))  # without the pruned ones, which differ between members
+        return ids
+
+    def _prune(self, user_id: str, now_ms: int) -> LiveOfDay:
+        """Drop the bookings that have ended from `live_by_user`, and return the rest."""
+        ids = self.live_by_user.get(user_id, ())
+        bookings = self.by_id
+        left = tuple(each for each in ids if bookings[each].end_cell * CELL_MS > now_ms)
+        if len(left) > MAX_DAY_TUPLE:
+            self._prune_at[user_id] = 2 * len(left)
+        else:
+            self._prune_at.pop(user_id, None)
+        if len(left) == len(ids):
+            return ids
+        if not left:
+            del self.live_by_user[user_id]
+            return ()
+        self.live_by_user[user_id] = _of_day(left)
+        return self.live_by_user[user_id]
+
+    def end(self, booking: Booking) -> None:
+        """Replace a live booking by its record as it ended. The caller frees its cells."""
+        assert booking.status not in LIVE
+        self._replace(booking)
+        self._leave_user(booking)
+        self._leave_seat(booking)
+        self._leave_days(booking)
+        self._note_ended(booking)
+
+    def _note_ended(self, booking: Booking) -> None:
+        if booking.cancelled_at_ms >= booking.start_cell * CELL_MS:
+            name = day_name(booking.space_id, booking.start_cell // CELLS_PER_DAY)
+            self.ended_early.setdefault(name, {})[booking.id] = None
+            if booking.user_id not in NOBODY and used_cells(booking):
+                self.used_by_user.setdefault(seat_name(booking.space_id, booking.user_id), {})[booking.id] = (
+                    None
+                )
+
+    def partly_used(self, user_id: str, space_id: str) -> list[Booking]:
+        """A user's bookings in a space that were cancelled after some use, in no particular order."""
+        ids = self.used_by_user.get(seat_name(space_id, user_id))
+        if not ids:
+            return []
+        self._meter.walk(len(ids))
+        return [self.by_id[each] for each in ids]
+
+    def _leave_used(self, booking: Booking) -> None:
+        if used := self.used_by_user.get(name := seat_name(booking.space_id, booking.user_id)):
+            used.pop(booking.id, None)
+            if not used:
+                del self.used_by_user[name]
+
+    def move(self, booking: Booking) -> None:
+        """Replace a live booking by the same one at another place or of another status. The caller has seen to the cells of both."""
+        assert booking.status in LIVE
+        before = self.by_id[booking.id]
+        self._leave_days(before)
+        self._leave_seat(before)
+        self._replace(booking)
+        self._never_booked.note_booking(booking.space_id, booking.seat_id)
+        self._note_seat(booking, booking.start_cell // CELLS_PER_DAY)
+        if booking.user_id in NOBODY:
+            return
+        self._totals.count(booking, 1)
+        for day in _days(booking):
+            others = {*self.live_on(booking.user_id, day), booking.id}
+            # The order of the log, as a restored state would have it.
+            candidates = self.by_user[booking.user_id] if len(others) > 1 else [booking.id]
+            self._meter.copy(len(candidates))
+            ordered = tuple(filter(others.__contains__, candidates))
+            self.live_by_day.setdefault(day, {})[booking.user_id] = _bare(ordered)
+
+    def take(self, user_id: str, count: int) -> list[str]:
+        """The ids of the newest bookings of a user, newest first. They are no longer the user's: to be erased."""
+        self._changes.note(user_id)
+        of_user = self.by_user[user_id]
+        taken = of_user[-count:]
+        if len(taken) == len(of_user):
+            del self.by_user[user_id]
+        else:
+            del of_user[-count:]
+        taken.reverse()
+        return taken
+
+    def erase(self, booking: Booking) -> None:
+        """Anonymise a booking, and delete its history and notes, which could identify its owner."""
+        assert booking.user_id == ERASED
+        before = self.by_id[booking.id]
+        if before.status in LIVE:
+            self._leave_days(before)
+            self._leave_user(before)
+        else:
+            self._leave_used(before)
+        self._replace(booking)
+        if self.details.pop(booking.id, None) is not None:
+            self._timers.cancel(GUEST_DUE + booking.id)
+        for history_entry in self.steps_by_booking.pop(booking.id, ()):
+            self.steps.purge(history_entry)
+
+    def remove(self, booking: Booking, at: int) -> None:
+        """Drop an archived booking, found at that index in its user's list. The caller updates its cells and `ids`."""
+        for view in self._views.all():
+            view.bookings_before.setdefault(booking.id, booking)
+        if booking.status in LIVE:
+            self._leave_user(booking)
+            self._leave_seat(booking)
+            self._leave_days(booking)
+        elif ended := self.ended_early.get(
+            name := day_name(booking.space_id, booking.start_cell // CELLS_PER_DAY)
+        ):
+            self._leave_used(booking)
+            ended.pop(booking.id, None)
+            if not ended:
+                del self.ended_early[name]
+        if booking.user_id not in NOBODY:
+            del self.by_user[booking.user_id][at]
+            if not self.by_user[booking.user_id]:
+                del self.by_user[booking.user_id]
+        del self.by_id[booking.id]
+        self.details.pop(booking.id, None)
+        for history_entry in self.steps_by_booking.pop(booking.id, ()):
+            self.steps.purge(history_entry)
+
+    def details_of(self, booking: Booking) -> BookingDetails | None:
+        """The details of a booking, archived or not."""
+        return booking.details if type(booking) is FullBooking else self.details.get(booking.id)
+
+    def history_of(self, booking: Booking) -> tuple[BookingChange, ...]:
+        """The recorded steps of a booking, archived or not."""
+        return booking.steps if type(booking) is FullBooking else self.steps_by_booking.get(booking.id, ())
+
+    def full(self, booking: Booking) -> Booking:
+        """A booking that can still be shown after it has left the state: for a read that awaits something."""
+        details, entries = self.details_of(booking), self.history_of(booking)
+        return with_details(booking, details, entries) if details or entries else booking
+
+    def _replace(self, booking: Booking) -> None:
+        before = self.by_id[booking.id]
+        for view in self._views.all():
+            view.bookings_before.setdefault(booking.id, before)
+        self.by_id[booking.id] = booking
+        if booking.id in self._meetings.by_booking:
+            self._meetings.note_change(booking)
+        self._note_change(before, _days(before))
+        self._note_change(booking, _days(booking))
+
+    def _leave_user(self, booking: Booking) -> None:
+        mine = self.live_by_user.get(booking.user_id, ())
+        if booking.id in mine:  # else it is over, and was left out
+            if isinstance(mine, dict):
+                del mine[booking.id]
+                if len(mine) <= MAX_DAY_TUPLE:
+                    self.live_by_user[booking.user_id] = tuple(mine)
+                    self._prune_at.pop(booking.user_id, None)
+            elif len(mine) > 1:
+                self.live_by_user[booking.user_id] = tuple(each for each in mine if each != booking.id)
+            else:
+                del self.live_by_user[booking.user_id]
+
+    def _leave_seat(self, booking: Booking) -> None:
+        name = seat_name(booking.space_id, booking.seat_id)
+        days = self.live_by_seat[name]
+        day = booking.start_cell // CELLS_PER_DAY
+        others = tuple(each for each in days[day] if each != booking.id)
+        if others:
+            days[day] = others
+        elif len(days) > 1:
+            del days[day]
+        else:
+            del self.live_by_seat[name]
+
+    def _leave_days(self, booking: Booking) -> None:
+        if booking.user_id in NOBODY:
+            return
+        self._totals.count(booking, -1)
+        for day in _days(booking):
+            of_day = self.live_by_day[day]
+            others = of_day[booking.user_id]
+            if isinstance(others, dict):
+                del others[booking.id]
+                if len(others) <= MAX_DAY_TUPLE:
+                    of_day[booking.user_id] = _bare(tuple(others))
+            elif isinstance(others, tuple):
+                of_day[booking.user_id] = _bare(tuple(other for other in others if other != booking.id))
+            elif len(of_day) > 1:
+                del of_day[booking.user_id]
+            else:
+                del self.live_by_day[day]
+
+    def put_details(self, details: BookingDetails) -> None:
+        """Set what was written on a booking."""
+        self._changes.note(self.by_id[details.booking_id].user_id)
+        self.details[details.booking_id] = details
+        if details.forget_at_ms:
+            self._timers.set(GUEST_DUE + details.booking_id, details.forget_at_ms)
+
+    def keep_guest(self, booking_id: str, over_ms: int) -> None:
+        """Keep the name of a guest, if there is one, for GUEST_KEPT_MS after the booking is over, and to the end of that day (UTC):
+        so disks, which forget by a snapshot, have to do that once a day at most.
+        """
+        details = self.details.get(booking_id)
+        if details is not None and details.guest:
+            forget_at_ms = ((over_ms + GUEST_KEPT_MS) // _DAY_MS + 1) * _DAY_MS
+            self.put_details(replace(details, forget_at_ms=forget_at_ms))
+
+    def add_history_entry(self, history_entry: BookingChange) -> None:
+        """Add a line to the history of a booking."""
+        self.steps.append(history_entry)
+        self.steps_by_booking[history_entry.booking_id] = (
+            *self.steps_by_booking.get(history_entry.booking_id, ()),
+            history_entry,
+        )
+
+    def add_series(self, series: Series) -> None:
+        """Add a series. Its record never changes."""
+        self.series[series.id] = series
+        self.series_list.append(series)
+        self.series_by_user.setdefault(series.user_id, []).append(series)
+
+    def series_of(self, booking: Booking) -> Series | None:
+        """The series that made a booking, if one did."""
+        every = self.series_by_user.get(booking.user_id)
+        if every is None:
+            return None
+        first, end = (bisect_left(every, booking.created_at_ms + more, key=_made_at) for more in (0, 1))
+        self._meter.charge(end - first)
+        return next((series for series in every[first:end] if booking.id in series.booking_ids), None)
+
+    def remove_series(self, series: Series) -> None:
+        """Drop an archived series."""
+        del self.series[series.id]
+        self.series_list.purge(series)
+        self.series_by_user[series.user_id].remove(series)
+        if not self.series_by_user[series.user_id]:
+            del self.series_by_user[series.user_id]
+
+    def purge_series(self, user_id: str) -> None:
+        """Forget the series of a user; their bookings are looked after by themselves."""
+        self._meter.charge(len(self.series_by_user.get(user_id, ())))
+        for series in self.series_by_user.pop(user_id, ()):
+            del self.series[series.id]
+            self.series_list.purge(series)
+
+
+def with_details(
+    booking: Booking, details: BookingDetails | None, entries: tuple[BookingChange, ...]
+) -> FullBooking:
+    """The booking, carrying these."""
+    return FullBooking(**{**asdict(booking), "details": details, "steps": entries})
+
+
+def _of_day(ids: tuple[str, ...]) -> LiveOfDay:
+    return ids if len(ids) <= MAX_DAY_TUPLE else dict.fromkeys(ids)
+
+
+def _bare(ids: tuple[str, ...]) -> LiveOfDay | str:
+    return ids[0] if len(ids) == 1 else _of_day(ids)
+
+
+def _days(booking: Booking) -> Sequence[int]:
+    first, last = booking.start_cell // CELLS_PER_DAY, (booking.end_cell - 1) // CELLS_PER_DAY
+    return (first,) if first == last else range(first, last + 1)
+
+
+def intern_fields(booking: Booking) -> None:
+    """Replace fields by equal values that other bookings share. In place, because the event and the outcome hold the same record."""
+    force_setattr(booking, "space_id", intern_text(booking.space_id))
+    force_setattr(booking, "seat_id", intern_text(booking.seat_id))
+    force_setattr(booking, "user_id", intern_text(booking.user_id))
+    force_setattr(booking, "start_cell", intern_number(booking.start_cell))
+    force_setattr(booking, "end_cell", intern_number(booking.end_cell))
