@@ -398,14 +398,13 @@ class ProcessCluster:
         return found[0]
 
     async def wait_for_version(self, version: int) -> None:
-        """A new cluster serves a moment before its version has risen."""
+        """Wait for that version or a later one. A new cluster serves a moment before its version has risen."""
 
         async def risen() -> bool:
-            return [response.version for response in (await self.statuses()).values()] == [version] * len(
-                self.urls
-            )
+            statuses = (await self.statuses()).values()
+            return sum(status.version >= version for status in statuses) == len(self.urls)
 
-        await self.wait_until(risen, EQUAL_SECONDS, f"the version is not {version}")
+        await self.wait_until(risen, EQUAL_SECONDS, f"the version is below {version}")
 
     async def wait_until_equal(self, timeout_seconds: float = EQUAL_SECONDS) -> tuple[int, str]:
         """Wait until every running node stands at one index; fails at once when digests differ there."""
