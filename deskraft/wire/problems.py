@@ -48,6 +48,12 @@ class LineView(Struct, frozen=True):
     column: Annotated[
         str, Meta(description="Its heading in the file; `#3` for the third column if it has none.")
     ] = ""
+    question: Annotated[
+        str, Meta(description="If the file can be read in several ways here: the key to send in `answers`.")
+    ] = ""
+    choices: Annotated[
+        list[str], Meta(description="The possible answers. In a warning, the first one has been applied.")
+    ] = []
 
 
 class ColumnView(Struct, frozen=True):

@@ -57,7 +57,10 @@ async def test_attendees_survive_export_and_import_and_no_guest_is_emailed(offic
         await good(await node.post(f"{path}/cancel", None, office.alice))
     await mails()
     result = await send(office, text)
-    assert (result["added"], result["warnings"]) == (2, [])
+    assert result["added"] == 2
+    assert [each["column"] for each in result["warnings"]] == ["created_at", "id"], (
+        "the new bookings have their own"
+    )
     assert await lists(office) == before
     assert await mails() == {}
     invited = (await office.get(f"{BOOKINGS}?status=confirmed", office.bob))["items"]

@@ -201,6 +201,8 @@ async def test_people_keep_their_names_groups_and_blocks(node):
         "Benutzername;Vorname;Name\njuergen;Jürgen;Weiß".encode("cp1252"),
         workbook(["Логин", "Фамилия", "Имя"], ["oleg", "Ким", "Олег"]),
         '"Username","Status","Groups"",Badge"",Car"\n"pat","Inactive","Продажи","4",""',
+        "Login,Name,Surname\nmstone,Mary,Stone",
+        "Login,Name,Surname\nwlee,Wei Lee,Lee",
         "login;group\nsam;\nSAM;sales",
     ]
     for file in files:
@@ -212,8 +214,10 @@ async def test_people_keep_their_names_groups_and_blocks(node):
         (3, "role-not-imported", "role"), (3, "staff-not-imported", "staff_of"), (4, "account-not-changed", "blocked"),
     ]  # fmt: skip
     assert sorted(await stored(node, "people", "login", "display_name", "groups", "blocked", "staff_of")) == [
-        ("juergen", "Jürgen Weiß", "", "no", ""), ("nina", "Нина Орлова", "sales", "no", ""), ("oleg", "Олег Ким", "", "no", ""),
+        ("juergen", "Jürgen Weiß", "", "no", ""), ("mstone", "Mary Stone", "", "no", ""),
+        ("nina", "Нина Орлова", "sales", "no", ""), ("oleg", "Олег Ким", "", "no", ""),
         ("pat", "", "sales", "yes", ""), ("sam", "", "sales", "no", ""), ("tom", "", "", "yes", ""), ("uma", "", "", "no", ""),
+        ("wlee", "Wei Lee", "", "no", ""),
     ]  # fmt: skip
 
 

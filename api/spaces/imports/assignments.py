@@ -86,6 +86,8 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
         released = days.within(_released(row), max(first, today), last)
         new = NewAssignment(uuid7(now_ms), space.id, seat_id, user.id, first, last, _weekdays(row), released)
         items.append(new)
+        if (stored := state.assignments.by_id.get(row.metadata.get("id", ""))) and stored.seat_id == seat_id:
+            ledger.match_metadata(id=stored.id)
         spaces[space.id] = space
         values = {
             "space": space.id,

@@ -26,7 +26,8 @@ from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.times import Clock, parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.limits import MAX_BOOKING_SLOTS, MAX_GUEST_CHARS, MAX_NOTE_CHARS
@@ -238,10 +239,13 @@ def _booking(
         "login": user.login if user else "", "guest": guest, "note": note,
     }  # fmt: skip
     values = {name: text for name, text in values.items() if text}
-    if is_there(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
+    if stored := stored_booking(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
+        ledger.match_metadata(id=stored.id, checked_in="yes" if is_checked_in(state, stored) else "no")
         ledger.settled.append(RowView(row.line, UNCHANGED, values))
         ledger.as_guests += bool(guest)
         return None
+    ledger.ignore(row, "created")
+    ledger.match_metadata(checked_in="no")
     slots = _slots(space, row, start_cell, end_cell)
     booking_id, user_id, is_room = (
         uuid7(now_ms),
@@ -268,21 +272,24 @@ def _slots(space: Space, row: Row, start_cell: int, end_cell: int) -> int:
     return slots
 
 
-def is_there(state: State, seat: str, start_cell: int, end_cell: int, user: User | None, row: Row) -> bool:
-    """Whether that person has exactly that place: under their account, or under the name in the row."""
+def stored_booking(
+    state: State, seat: str, start_cell: int, end_cell: int, user: User | None, row: Row
+) -> Booking | None:
+    """That person's booking of exactly that seat and time: under their account, or under the name in the row."""
     for booking_id in state.bookings.live_by_seat.get(seat, {}).get(start_cell // CELLS_PER_DAY, ()):
         booking = state.bookings.by_id[booking_id]
         if (booking.start_cell, booking.end_cell) != (start_cell, end_cell):
             continue
         if user is not None and booking.user_id == user.id:
-            return True
+            return booking
         details, owner = state.bookings.details_of(booking), state.accounts.users.get(booking.user_id)
         known_as = (
             (details and details.guest) or (owner and not row.get("guest") and owner.display_name) or ""
         )
         name = row.get("guest") or row.get("who") or row.get("creator")
-        return not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()
-    return False
+        is_same = not row.get("login") and tidy(known_as).split() == name[:MAX_GUEST_CHARS].split()
+        return booking if is_same else None
+    return None
 
 
 def local_text(space: Space, cell: int) -> str:

@@ -7,7 +7,14 @@ from datetime import datetime
 
 from deskraft.api.core.local_time import zone_of
 from deskraft.api.core.uuid7 import uuid7
-from deskraft.api.spaces.imports.bookings import cell_of, end_of, is_there, local_text, note_of, owner_of
+from deskraft.api.spaces.imports.bookings import (
+    cell_of,
+    end_of,
+    local_text,
+    note_of,
+    owner_of,
+    stored_booking,
+)
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.errors import LineError
@@ -44,7 +51,9 @@ def past_booking(
         user.id if user else "", guest, note_of(row, ledger),
     )  # fmt: skip
     seat = seat_name(space.id, seat_id)
-    return past, past_bookings.is_there(state, past) or is_there(state, seat, start_cell, end_cell, user, row)
+    return past, past_bookings.is_there(state, past) or bool(
+        stored_booking(state, seat, start_cell, end_cell, user, row)
+    )
 
 
 def is_anonymised(state: State, past: PastBooking, now_ms: int) -> bool:

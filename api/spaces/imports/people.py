@@ -8,12 +8,13 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.people import tidy_name
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.table import Row
-from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.imports.reader.vocabulary import key_of, meaning
 from deskraft.statemachine.accounts.users.model import AccountStatus
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
@@ -24,6 +25,8 @@ from deskraft.wire.names import name_key
 from deskraft.wire.tables import RowView
 
 _LIST = re.compile(r"[,;|]")
+_WORD = re.compile(r"\w+")
+_NAME_PARTS = ("first_name", "last_name")
 
 
 def plan_people(state: State, rows: Iterable[Row], now_ms: int) -> Plan:
@@ -36,6 +39,9 @@ def plan_people(state: State, rows: Iterable[Row], now_ms: int) -> Plan:
     def take(row: Row) -> None:
         blocked = ledger.is_switched_off(row, "blocked")
         person = _person(row, groups, bool(blocked), now_ms)
+        ledger.ignore(
+            row, *(part for part in _NAME_PARTS if not _has_words(person.display_name, row.get(part)))
+        )
         _warn_of_what_is_left(state, ledger, row, person, blocked)
         if state.version < SINCE["NewPerson.display_name"] and person.display_name:
             ledger.warn(row, "display_name", "not-yet", "names can be imported once all nodes are upgraded")
@@ -73,13 +79,20 @@ def _groups(row: Row, groups: dict[str, str]) -> tuple[str, ...]:
 
 def _display_name(row: Row) -> str:
     whole, first, last = row.get("display_name"), row.get("first_name"), row.get("last_name")
-    # Beside "Vorname", the column "Name" has the last name.
-    parts = [whole] if whole and (last or first in whole) else [first, whole or last]
+    # "Name" is the first name next to "Surname", and the last name next to "Vorname".
+    is_complete = bool(first and last) or (" " in whole and _has_words(whole, first or last))
+    if whole and not is_complete and key_of(row.table.heading("display_name")) != "name":
+        is_complete = " " in whole
+    parts = [whole] if whole and is_complete else [first, whole, last]
     name = tidy_name(" ".join(parts))
     if len(name) > MAX_DISPLAY_NAME_CHARS:
         detail = f"a name can have at most {MAX_DISPLAY_NAME_CHARS} characters"
         raise row.error("display_name", "too-long-text", detail, str(MAX_DISPLAY_NAME_CHARS))
     return name
+
+
+def _has_words(name: str, part: str) -> bool:
+    return set(_WORD.findall(part.casefold())) <= set(_WORD.findall(name.casefold()))
 
 
 def _merged(earlier: NewPerson, line: int, later: NewPerson, row: Row) -> NewPerson:
@@ -108,6 +121,7 @@ def _warn_of_what_is_left(
         ledger.warn(row, "staff_of", "staff-not-imported", detail, person.login)
     if user is None:
         return
+    ledger.match_metadata(id=user.id, created_at=instant_of_ms(user.created_at_ms).isoformat())
     differences = {
         "display_name": person.display_name not in ("", user.display_name),
         "groups": not set(person.groups) <= set(account_status.groups),

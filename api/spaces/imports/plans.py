@@ -6,12 +6,13 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 
 from msgspec.structs import replace
 
 from deskraft.api.core.problems import KINDS
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.booking.assignments.model import ImportAssignments
@@ -23,6 +24,10 @@ from deskraft.wire.tables import ImportView, RowView
 MAX_LINES_SHOWN = 100  # errors, and warnings, in the answer to an import
 MAX_ROWS_SHOWN = 20  # of each action in the preview of an import
 SKIPPED = "skipped"
+_OUT_OF_SCOPE = (
+    "past",
+    "other-space",
+)  # rows that the request did not ask for: counted and shown, without a warning
 
 
 @dataclass
@@ -37,17 +42,25 @@ class Ledger:
     settled: list[RowView] = field(default_factory=list)
     errors: list[LineView] = field(default_factory=list)
     warnings: list[LineView] = field(default_factory=list)
+    omissions: Omissions = field(default_factory=Omissions)
     as_guests: int = 0
+    _accounted: dict[str, str] = field(
+        default_factory=dict
+    )  # the metadata of the current row that needs no warning
 
     def read(self, rows: Iterable[Row], take: Callable[[Row], None]) -> None:
         """Pass each well-formed row of data to `take`, and record the `LineError` that it may raise."""
         for row in rows:
-            if row.is_total:
-                self.skip(row, "total")
+            if row.role:
+                self.skip(row, row.role)
                 continue
             with self.catching():
                 row.check()
+                self._accounted = {}
                 take(row)
+                for heading, text in row.metadata.items():
+                    if text != self._accounted.get(heading):
+                        self.omissions.add("column-ignored", row.line, text, heading)
 
     @contextmanager
     def catching(self) -> Iterator[None]:
@@ -61,6 +74,18 @@ class Ledger:
         """Leave a row out. It is shown as the file has it."""
         values = {name: shortened(text) for name, text in row.cells.items() if text}
         self.settled.append(RowView(row.line, SKIPPED, values, reason))
+        if reason not in _OUT_OF_SCOPE:
+            self.omissions.add("rows-skipped", row.line, " | ".join(values.values()), topic=reason)
+        self._accounted = row.metadata
+
+    def match_metadata(self, **stored: str) -> None:
+        """State the metadata of the record that the current row repeats. Cells that equal it lose nothing."""
+        self._accounted = stored
+
+    def ignore(self, row: Row, *names: str) -> None:
+        """Report that the cells of these fields have no effect, unless they are empty."""
+        for name in filter(row.get, names):
+            self.omissions.add("cells-ignored", row.line, row.get(name), row.table.heading(name))
 
     def warn(self, row: Row, name: str, code: str, detail: str, value: str | None = None) -> None:
         """Report that the cell of a field is not imported."""
@@ -88,6 +113,7 @@ class Ledger:
         self.settled += later.settled
         self.errors += later.errors
         self.warnings += later.warnings
+        self.omissions.extend(later.omissions)
         self.as_guests += later.as_guests
 
     def refusals(self, result: Imported) -> list[LineView]:
@@ -105,7 +131,7 @@ class Ledger:
         return ImportView(
             True, table.row_count, result.added, result.changed, unchanged, len(self._skipped()), self.as_guests,
             first_lines([*self.errors, *self.refusals(result)]), table.reading(), first_rows([*checked, *self.settled]),
-            first_lines(self.warnings),
+            all_warnings(table, self.warnings, self.omissions),
         )  # fmt: skip
 
     def report(self, table: Table, result: Imported) -> ImportView:
@@ -114,7 +140,7 @@ class Ledger:
         unchanged = max(0, table.row_count - result.added - result.changed - len(skipped))
         return ImportView(
             False, table.row_count, result.added, result.changed, unchanged, len(skipped), self.as_guests, [],
-            table.reading(), first_rows(skipped), first_lines(self.warnings),
+            table.reading(), first_rows(skipped), all_warnings(table, self.warnings, self.omissions),
         )  # fmt: skip
 
     def _skipped(self) -> list[RowView]:
@@ -132,6 +158,32 @@ class Plan:
 def first_lines(lines: Iterable[LineView]) -> list[LineView]:
     """As many as an answer holds, in the order of the file."""
     return sorted(lines, key=attrgetter("line"))[:MAX_LINES_SHOWN]
+
+
+def first_warnings(warnings: Iterable[LineView]) -> list[LineView]:
+    """As many as a response holds. Frequent codes give way to rare ones, and a last warning counts the rest."""
+    seen: Counter[str] = Counter()
+    ranked, dropped = [], 0
+    for warning in sorted(warnings, key=attrgetter("line")):
+        if warning.code == "more-warnings":
+            dropped += int(warning.value)
+        else:
+            seen[warning.code] += 1
+            ranked.append((seen[warning.code], warning))
+    if not dropped and len(ranked) <= MAX_LINES_SHOWN:
+        return [warning for _, warning in ranked]
+    ranked.sort(key=itemgetter(0))
+    shown = first_lines(warning for _, warning in ranked[: MAX_LINES_SHOWN - 1])
+    dropped += len(ranked) - len(shown)
+    return [
+        *shown,
+        LineView(shown[-1].line, "more-warnings", f"there are {dropped} more warnings", str(dropped)),
+    ]
+
+
+def all_warnings(table: Table, warnings: list[LineView], omissions: Omissions) -> list[LineView]:
+    """The warnings of a response: the reader's, and those about the rows."""
+    return first_warnings([*table.warnings, *table.omissions.warnings(), *warnings, *omissions.warnings()])
 
 
 def first_rows(rows: Iterable[RowView]) -> list[RowView]:

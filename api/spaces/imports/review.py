@@ -28,10 +28,13 @@ from deskraft.api.spaces.imports.plans import (
     MAX_ROWS_SHOWN,
     SKIPPED,
     Ledger,
+    all_warnings,
     first_lines,
     first_rows,
+    first_warnings,
 )
-from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.api.spaces.imports.reader.omissions import Omissions
+from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.seats import plan_seats
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.replica import Replica
@@ -107,6 +110,7 @@ class Review:
         self.counts: Counter[str] = Counter()  # by action
         self.errors: list[LineView] = []
         self.warnings: list[LineView] = []
+        self._omissions = Omissions()
         self._shown: list[RowView] = []
         self._as_guests = 0
         self._accounts = rules.NewAccounts()
@@ -202,20 +206,20 @@ class Review:
         )
         return command, sorted(entries, key=lambda each: isinstance(each.item, PastBooking))
 
-    def preview(self, rows: int, reading: ReadingView) -> ImportView:
+    def preview(self, table: Table, reading: ReadingView) -> ImportView:
         """The answer to a dry run."""
         counts = self.counts
         return ImportView(
-            True, rows, counts[ADDED], counts[CHANGED], counts[UNCHANGED], counts[SKIPPED], self._as_guests,
-            first_lines(self.errors), reading, first_rows(self._shown), first_lines(self.warnings),
+            True, table.row_count, counts[ADDED], counts[CHANGED], counts[UNCHANGED], counts[SKIPPED], self._as_guests,
+            first_lines(self.errors), reading, first_rows(self._shown), all_warnings(table, self.warnings, self._omissions),
         )  # fmt: skip
 
-    def report(self, rows: int, reading: ReadingView, added: int, changed: int) -> ImportView:
+    def report(self, table: Table, reading: ReadingView, added: int, changed: int) -> ImportView:
         """The answer to an import."""
-        skipped = self.counts[SKIPPED]
+        rows, skipped = table.row_count, self.counts[SKIPPED]
         return ImportView(
             False, rows, added, changed, max(0, rows - added - changed - skipped), skipped, self._as_guests, [], reading,
-            first_rows(each for each in self._shown if each.action == SKIPPED), first_lines(self.warnings),
+            first_rows(each for each in self._shown if each.action == SKIPPED), all_warnings(table, self.warnings, self._omissions),
         )  # fmt: skip
 
     async def release(self) -> None:
@@ -318,6 +322,7 @@ class Review:
         """`actions` are the verdicts on `ledger.sent`; an empty one has been reported."""
         self.errors += ledger.errors
         self.warnings += ledger.warnings
+        self._omissions.extend(ledger.omissions)
         self._as_guests += ledger.as_guests
         self._shown += ledger.settled
         self.counts.update(each.action for each in ledger.settled)
@@ -335,7 +340,7 @@ class Review:
 
     def _trim(self) -> None:
         if len(self.errors) + len(self.warnings) > _TRIM_AT:
-            self.errors, self.warnings = first_lines(self.errors), first_lines(self.warnings)
+            self.errors, self.warnings = first_lines(self.errors), first_warnings(self.warnings)
         if len(self._shown) > _TRIM_AT:
             self._shown = first_rows(self._shown)
 

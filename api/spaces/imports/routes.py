@@ -129,7 +129,7 @@ async def _with_history(
             review.errors.append(LineView(1, "too-much-history", detail))
         await review.finish()
         if dry_run:
-            return json_response(review.preview(table.row_count, table.reading()), context.index)
+            return json_response(review.preview(table, table.reading()), context.index)
         if review.errors:
             raise TableRefusedError(review.errors, table.reading())
         command, entries = review.command(list(review.entries()))
@@ -153,9 +153,7 @@ async def _with_history(
             for at, code in result.refused
         ]
         raise TableRefusedError(lines, table.reading())
-    return json_response(
-        review.report(table.row_count, table.reading(), result.added, result.changed), outcome.index
-    )
+    return json_response(review.report(table, table.reading(), result.added, result.changed), outcome.index)
 
 
 def _bounded(command: ImportCommand | ImportAssignments) -> ImportCommand | ImportAssignments:

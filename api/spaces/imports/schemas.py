@@ -17,6 +17,7 @@ MAX_FILE_BYTES = 1024 * 1024  # of a file that is imported in one request
 MAX_IMPORT_BYTES = 1536 * 1024  # of the body that has it in base64
 MAX_CHUNK_BODY_BYTES = 768 * 1024  # of a body with a chunk of an import job's file
 MAX_MAPPED_COLUMNS = 200  # in `columns` of an import
+MAX_ANSWERS = 200  # in `answers` of an import
 
 Text = Annotated[
     str,
@@ -34,6 +35,14 @@ Columns = Annotated[
     Meta(
         max_length=MAX_MAPPED_COLUMNS,
         description="The field for a heading, or for a column number such as `#3`. An empty field leaves the column out.",
+    ),
+]
+Answers = Annotated[
+    dict[Annotated[str, Meta(max_length=50)], Annotated[str, Meta(max_length=50)]],
+    Meta(
+        max_length=MAX_ANSWERS,
+        description="For the `question` of an error or warning, one of its `choices`.",
+        examples=[{"line-5": "floor"}],
     ),
 ]
 DateOrder = Annotated[
@@ -67,6 +76,7 @@ class ImportBody(Body, frozen=True, omit_defaults=True):
     date_order: DateOrder = None
     encoding: GivenEncoding = ""
     sheet: Sheet = ""
+    answers: Answers = field(default_factory=dict)
     history: WithHistory = False
 
 
@@ -83,6 +93,7 @@ class ImportJobBody(Body, frozen=True, omit_defaults=True):
     date_order: DateOrder = None
     encoding: GivenEncoding = ""
     sheet: Sheet = ""
+    answers: Answers = field(default_factory=dict)
     history: WithHistory = False
 
 
@@ -95,6 +106,7 @@ class BalancesBody(Body, frozen=True, omit_defaults=True):
     date_order: DateOrder = None
     encoding: GivenEncoding = ""
     sheet: Sheet = ""
+    answers: Answers = field(default_factory=dict)
 
 
 class FilePieceBody(Body, frozen=True):
@@ -117,6 +129,7 @@ class ClosuresBody(ConsentBody, frozen=True, omit_defaults=True):
     date_order: DateOrder = None
     encoding: GivenEncoding = ""
     sheet: Sheet = ""
+    answers: Answers = field(default_factory=dict)
 
 
 def source_of(body: ImportBody | BalancesBody | ClosuresBody) -> bytes | str:
@@ -133,4 +146,4 @@ def options_of(body: ImportBody | BalancesBody | ImportJobBody | ClosuresBody) -
         raise ApiError(
             "invalid-body", errors=[("/encoding", "is not a known encoding, such as windows-1251")]
         )
-    return Options(body.columns, body.date_order, body.encoding, body.sheet)
+    return Options(body.columns, body.date_order, body.encoding, body.sheet, body.answers)

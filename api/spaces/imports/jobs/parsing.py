@@ -41,8 +41,9 @@ class ParsedFile:
                     each.line,
                     each.cells,
                     self.table,
-                    each.is_total,
+                    each.role,
                     _error(each.fault) if each.fault else None,
+                    each.metadata,
                 )
                 for each in _decode_cells(data)
             ]
@@ -98,6 +99,7 @@ def collect(
                 table = Table(
                     task.what, task.options, message.header, lambda: iter(()), row_count=message.row_count,
                     date_order=DateOrder(task.options.date_order, message.possible_orders), mixed_fields=message.mixed_fields,
+                    warnings=message.warnings, omissions=message.omissions,
                 )  # fmt: skip
                 return ParsedFile(table, message.reading, encoded)
             case worker.Unreadable():
@@ -105,4 +107,6 @@ def collect(
 
 
 def _error(fault: LineView) -> LineError:
-    return LineError(fault.line, fault.code, fault.detail, fault.value, fault.column)
+    return LineError(fault.line, fault.code, fault.detail, fault.value, fault.column).asking(
+        fault.question, *fault.choices
+    )

@@ -195,7 +195,7 @@ class Job:
         self, file: parsing.ParsedFile, review: Review
     ) -> tuple[str, ImportView] | None:
         """The final status and the result; None if it has to be checked again."""
-        rows, reading = file.table.row_count, file.reading
+        table, reading = file.table, file.reading
         await review.check_rows(file.batches(), self._count)
         await _patiently(review.compare_with_archive)
         await review.finish()
@@ -204,9 +204,9 @@ class Job:
             detail = f"After a concurrent change, line {first.line} was rejected: {first.detail}."
             raise ApiError("import-refused", detail)
         if review.errors or self._dry_run:
-            return "refused" if review.errors else "checked", review.preview(rows, reading)
+            return "refused" if review.errors else "checked", review.preview(table, reading)
         if await self._apply(review):
-            return "done", review.report(rows, reading, self._added, self._changed)
+            return "done", review.report(table, reading, self._added, self._changed)
         return None
 
     async def _apply(self, review: Review) -> bool:

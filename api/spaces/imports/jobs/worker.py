@@ -18,6 +18,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.reader.columns import Header
 from deskraft.api.spaces.imports.reader.delimited import Record
 from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.table import Options, Row, Table, open_table, too_many_rows
 from deskraft.api.spaces.imports.reader.times import Order
 from deskraft.statemachine.limits import MAX_IMPORTED
@@ -51,8 +52,9 @@ class Cells(Struct, array_like=True, gc=False):
 
     line: int
     cells: dict[str, str]
-    is_total: bool
+    role: str
     fault: LineView | None
+    metadata: dict[str, str]
 
 
 class Batch(Struct, tag=True):
@@ -69,6 +71,8 @@ class Parsed(Struct, tag=True):
     header: Header
     possible_orders: list[Order]
     mixed_fields: frozenset[str]
+    warnings: list[LineView]
+    omissions: Omissions
 
 
 class Unreadable(Struct, tag=True):
@@ -104,16 +108,7 @@ def parse(task: Task, data: bytes, emit: Callable[[WorkerMessage], None]) -> Non
         _scan(table, task.max_rows, lambda rows: emit(Progress(min(rows, expected) // 2, expected)))
         done = 0
         for rows in _batches(task, table.rows()):
-            emit(
-                Batch(
-                    msgpack.encode(
-                        [
-                            Cells(row.line, row.cells, row.is_total, row.fault.view() if row.fault else None)
-                            for row in rows
-                        ]
-                    )
-                )
-            )
+            emit(Batch(msgpack.encode([_cells_of(row) for row in rows])))
             done += len(rows)
             if done % PROGRESS_ROWS < len(rows):
                 emit(Progress((table.row_count + done) // 2, table.row_count))
@@ -122,7 +117,21 @@ def parse(task: Task, data: bytes, emit: Callable[[WorkerMessage], None]) -> Non
     else:
         record = table.header.record
         header = Header(record._replace(cells=list(map(str, record.cells))), table.header.fields)
-        emit(Parsed(table.row_count, table.reading(), header, table.date_order.possible, table.mixed_fields))
+        emit(
+            Parsed(
+                table.row_count,
+                table.reading(),
+                header,
+                table.date_order.possible,
+                table.mixed_fields,
+                table.warnings,
+                table.omissions,
+            )
+        )
+
+
+def _cells_of(row: Row) -> Cells:
+    return Cells(row.line, row.cells, row.role, row.fault.view() if row.fault else None, row.metadata)
 
 
 def _scan(table: Table, max_rows: int, progress: Callable[[int], None]) -> None:

@@ -20,10 +20,19 @@ class LineError(ValueError):
         self.detail = detail
         self.value = shortened(value)
         self.column = column
+        self.question = ""
+        self.choices: list[str] = []
+
+    def asking(self, question: str, *choices: str) -> LineError:
+        """This error, as one that the request can settle with `answers[question]`."""
+        self.question, self.choices = question, list(choices)
+        return self
 
     def view(self) -> LineView:
         """The error as the API reports it."""
-        return LineView(self.line, self.code, self.detail, self.value, self.column)
+        return LineView(
+            self.line, self.code, self.detail, self.value, self.column, self.question, self.choices
+        )
 
 
 def shortened(text: str) -> str:

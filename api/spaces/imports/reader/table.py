@@ -20,13 +20,15 @@ from deskraft.api.spaces.imports.reader.columns import Header, check_header, fin
 from deskraft.api.spaces.imports.reader.decoding import decode
 from deskraft.api.spaces.imports.reader.delimited import HEADER_SEARCH_LINES, Candidate, Record
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, meaning
 from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, DateCell, Workbook, is_workbook
 from deskraft.statemachine.limits import MAX_IMPORTED
-from deskraft.wire.problems import ColumnView, ReadingView
+from deskraft.wire.problems import ColumnView, LineView, ReadingView
 
 _DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last", "expires_on")
 _FREE_TEXT = ("note", "description", "reason")
+_METADATA = ("id", "created_at", "checked_in")  # headings of our exports that cannot be imported
 _BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
 _PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"
 _RULING = "\t\r\n`=–—-"
@@ -39,23 +41,31 @@ _FIGURE = re.compile(r"[\d\s.,:%-]*(?:(?<=\d )\w+\.?)?")
 
 @dataclass(frozen=True)
 class Options:
-    """What a person may correct in the reading of a file. `columns` maps headings, or numbers such as "#3", to fields."""
+    """What a person may correct in the reading of a file. `columns` maps headings, or numbers such as "#3", to fields.
+
+    `answers` maps the `question` of an error or warning to one of its `choices`.
+    """
 
     columns: Mapping[str, str] = field(default_factory=dict)
     date_order: times.Order | None = None
     encoding: str = ""
     sheet: str = ""
+    answers: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One row: the line on which it begins, and its cells by field. `is_total`: it sums up the others, and is no data."""
+    """One row: the line on which it begins, and its cells by field. `role` is "total" or "heading" if it is not data.
+
+    `metadata` has the cells that our exports write and no import stores, by heading.
+    """
 
     line: int
     cells: dict[str, str]
     table: Table
-    is_total: bool = False
+    role: str = ""
     fault: LineError | None = None
+    metadata: dict[str, str] = field(default_factory=dict)
 
     def check(self) -> None:
         """Raises `LineError` if the row is malformed."""
@@ -65,6 +75,10 @@ class Row:
     def get(self, name: str) -> str:
         """A cell; empty if the table has no such column."""
         return self.cells.get(name, "")
+
+    def answer(self, question: str) -> str:
+        """The request's answer to a question; empty if it has none."""
+        return self.table.options.answers.get(question, "")
 
     def error(self, name: str, code: str, detail: str, value: str | None = None) -> LineError:
         """An error in the cell of a field."""
@@ -128,6 +142,8 @@ class Table:
     date_order: times.DateOrder = field(default_factory=times.DateOrder)
     mixed_fields: frozenset[str] = frozenset()
     count_sheet_rows: Callable[[], int] | None = None
+    warnings: list[LineView] = field(default_factory=list)
+    omissions: Omissions = field(default_factory=Omissions)
 
     def least_rows(self) -> int:
         """A quick count before `scan`: exact for CSV; for a workbook it may be too low."""
@@ -142,6 +158,7 @@ class Table:
         dated = [each for each in _DATE_FIELDS if each in self.header.fields]
         as_dates: set[str] = set()
         kept: list[Record] = []
+        ignored = {at: self._heading_at(at) for at in self._unmapped if at not in self._metadata}
         self.row_count, twelve_hours = 0, False
         for line, cells in self._data():
             self.row_count += 1
@@ -149,6 +166,9 @@ class Table:
                 raise too_many_rows(line, max_rows)
             if self.sheet:
                 kept.append((line, tuple(cells)))
+            for at, heading in ignored.items():
+                if at < len(cells) and (text := cells[at].strip(_PADDING)):
+                    self.omissions.add("column-ignored", line, text, heading)
             for name in dated:
                 at = self.header.fields[name]
                 text = cells[at] if at < len(cells) else ""
@@ -170,7 +190,7 @@ class Table:
     def heading(self, name: str) -> str:
         """What the file calls the column of a field; empty if it has none."""
         at = self.header.fields.get(name)
-        return "" if at is None else shortened(tidy(self.header.record.cells[at])) or f"#{at + 1}"
+        return "" if at is None else self._heading_at(at)
 
     def reading(self) -> ReadingView:
         """How the file was understood. Available even if `scan` has failed."""
@@ -189,6 +209,14 @@ class Table:
     def __post_init__(self) -> None:
         self._unnamed = [at for at, each in enumerate(self.header.record.cells) if not each.strip()]
         self._filled: set[int] = set()  # the columns without a heading that have something in them
+        headings, mapped = self.header.record.cells, set(self.header.fields.values())
+        self._unmapped = [at for at in range(len(headings)) if at not in mapped]
+        self._metadata = {at: headings[at] for at in self._unmapped if headings[at] in _METADATA}
+        if len(set(self._metadata.values())) < len(self._metadata):
+            self._metadata = {}
+
+    def _heading_at(self, at: int) -> str:
+        return shortened(tidy(self.header.record.cells[at])) or f"#{at + 1}"
 
     def _data(self) -> Iterator[Record]:
         """The records that are neither empty, nor a ruled line, nor the header again."""
@@ -209,8 +237,11 @@ class Table:
         if not self.sheet:
             cells = {name: without_guards(text).strip(_PADDING) for name, text in cells.items()}
         if _is_total(record):
-            return Row(line, cells, self, is_total=True)
-        return Row(line, cells, self, fault=self._fault(line, record, cells))
+            return Row(line, cells, self, "total")
+        metadata = {
+            name: record[at] for at, name in self._metadata.items() if at < len(record) and record[at]
+        }
+        return Row(line, cells, self, "", self._fault(line, record, cells), metadata)
 
     def _fault(self, line: int, record: Sequence[str], cells: dict[str, str]) -> LineError | None:
         width = len(self.header.record.cells)

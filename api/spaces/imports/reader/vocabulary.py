@@ -110,7 +110,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "description": "description, full description, описание, полное описание, подробное описание, beschreibung, "
         f"vollständige beschreibung, {_NOTE}",
         "attendees": "attendees, participants, invitees, участники, приглашённые, teilnehmer",
-        "created": "created, создан, erzeugt",
+        "created": "created, created_at, создан, erzeugt",
     },
     "passes": {
         "login": f"{_LOGIN}, user, пользователь, benutzer",

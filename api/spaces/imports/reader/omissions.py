@@ -1,0 +1,62 @@
+"""Collects the content of a file that is not imported, as one warning for each column or cause."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import Struct
+
+from deskraft.api.spaces.imports.reader.errors import shortened
+from deskraft.wire.problems import LineView
+
+MAX_CELLS_QUOTED = 20  # in one warning of an import
+
+_DETAILS = {
+    "column-ignored": "the column is not imported",
+    "cells-ignored": "these cells have no effect",
+    "title-ignored": "the lines above the header are not imported",
+    "rows-skipped": "rows are skipped ({topic})",
+    "hidden-rows": "rows that the sheet hides or strikes out are read like the others",
+    "whole-day": "rows without times are booked from opening to closing",
+    "passes-charged": "these bookings spend passes; if they are paid already, import them as paid",
+}
+
+
+class _Group(Struct):
+    code: str
+    column: str
+    topic: str
+    count: int = 0
+    quoted: list[tuple[int, str]] = []
+
+
+class Omissions(Struct):
+    """Counts every cell and quotes the first few, so its size does not depend on the number of rows."""
+
+    groups: dict[str, _Group] = {}
+
+    def add(self, code: str, line: int, text: str, column: str = "", topic: str = "") -> None:
+        """Record one cell or row. Those with the same code, column and topic share a warning."""
+        key = f"{code} {column} {topic}"
+        group = self.groups.get(key) or self.groups.setdefault(key, _Group(code, column, topic))
+        group.count += 1
+        if len(group.quoted) < MAX_CELLS_QUOTED:
+            group.quoted.append((line, shortened(text)))
+
+    def extend(self, other: Omissions) -> None:
+        """Add the records of further rows."""
+        for key, later in other.groups.items():
+            group = self.groups.setdefault(key, _Group(later.code, later.column, later.topic))
+            group.count += later.count
+            group.quoted += later.quoted[: MAX_CELLS_QUOTED - len(group.quoted)]
+
+    def warnings(self) -> Iterator[LineView]:
+        """`value` lists the first texts, and `detail` adds their lines."""
+        for group in self.groups.values():
+            cells = "; ".join(f"{text} (line {line})" for line, text in group.quoted)
+            if more := group.count - len(group.quoted):
+                cells += f" and {more} more"
+            texts = ", ".join(dict.fromkeys(text for _, text in group.quoted))
+            value = shortened(texts) + "…" * bool(more or shortened(texts) != texts)
+            detail = f"{_DETAILS[group.code].format(topic=group.topic)}: {cells}"
+            yield LineView(group.quoted[0][0], group.code, detail, value, group.column)
