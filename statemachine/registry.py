@@ -39,9 +39,8 @@ class Rule(Struct, frozen=True, kw_only=True):
     bulk: bool  # Its work grows with the request or the data, so it has the bulk allowance of an entry.
     attributed: bool  # It carries the caller's address and device, and may enter the security log.
     places: Places | None  # It takes or waits for seats; earlier waiters are served first.
-    takes_dates: (
-        bool  # It takes seats for whole dates, so it waits for all deferred work of the spaces that it names.
-    )
+    # It takes seats for whole dates, so it waits for all deferred work of the spaces that it names.
+    takes_dates: bool
 
     def needs_step_up(self, tables: Tables, user_id: str, command: Struct) -> bool:
         """Whether this command of this user is sensitive."""
@@ -104,9 +103,8 @@ class TimerHandler(Struct, frozen=True):
     """What happens when a timer of one kind is due."""
 
     fire: Fire  # It must cancel the timer or set it again.
-    on_skip: (
-        OnSkip | None
-    )  # Runs instead of `fire` when an operator skips the timer, which is then suspended.
+    # Runs instead of `fire` when an operator skips the timer, which is then suspended.
+    on_skip: OnSkip | None
 
 
 TIMER_HANDLERS: dict[str, TimerHandler] = {}  # by prefix; complete once `dispatch` has been imported

@@ -52,9 +52,8 @@ class ClusterClock:
         self._monotonic = monotonic
         self._wall_ms = wall_ms
         self._offsets: dict[str, deque[tuple[float, float]]] = {}
-        self._unconfirmed: dict[
-            str, tuple[float, float]
-        ] = {}  # by peer: when a lower offset began, and that offset
+        # by peer: when a lower offset began, and that offset
+        self._unconfirmed: dict[str, tuple[float, float]] = {}
         self.count(voter_ids)
 
     def count(self, voter_ids: Collection[str]) -> None:

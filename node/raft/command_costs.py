@@ -21,9 +21,8 @@ from deskraft.statemachine.protocol import decode_envelope
 WORK_SECONDS = 1e-6  # of one unit of `ApplyContext.work`
 UNKNOWN_SECONDS = 0.001  # assumed for a command type that no account has sent yet
 DECAY = 0.9  # of an estimate's excess over the measured cost, for each command
-INITIAL_WINDOW = (
-    2  # commands of one account and type in flight, until they are measured; always, for bulk commands
-)
+# commands of one account and type in flight, until they are measured; always, for bulk commands
+INITIAL_WINDOW = 2
 MAX_WINDOW = 256
 WINDOW_GROWTH = 4  # times the number that were in flight
 WINDOW_IDLE_SECONDS = 1.0  # after so long without a command, the window starts over

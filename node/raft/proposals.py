@@ -47,9 +47,8 @@ BACKLOG_WAIT_SECONDS = 1.0  # at most, for the deferred work that made a command
 ENTRY_BULK_SECONDS = ENTRY_WORK * WORK_SECONDS
 ENTRY_SECONDS = 2 * ENTRY_BULK_SECONDS
 ACCOUNT_SECONDS = 0.02  # estimated cost of one account's commands in flight; beyond it: the next one waits
-UNMEASURED_SECONDS = (
-    ACCOUNT_SECONDS / 4
-)  # the least that a command counts for until its account has sent one like it
+# the least that a command counts for until its account has sent one like it
+UNMEASURED_SECONDS = ACCOUNT_SECONDS / 4
 MAX_ACCOUNT_BATCH = 64  # commands of one account in an entry; beyond it: the rest waits for the next entry
 MAX_PAUSE_SECONDS = 0.25  # an account that took over ACCOUNT_SECONDS of an entry pauses as long, up to this
 
@@ -79,9 +78,8 @@ class PendingCommands:
         self._pending: dict[int, _Pending] = {}
         self._unsent: dict[int, None] = {}  # of the pending ones, in the order in which they go out
         self._retry_at = 0.0
-        self._delayed: dict[
-            int, float
-        ] = {}  # refused for load, and when each is sent again: the others do not wait
+        # refused for load, and when each is sent again: the others do not wait
+        self._delayed: dict[int, float] = {}
         self._target: tuple[str, int] | None = None
         self.failed: list[tuple[int, Failure]] = []  # filled here, taken by the driver
 
@@ -246,9 +244,8 @@ class ProposalQueue:
         self._accounts: dict[str, _Account] = {}  # with commands queued or in flight, or paused
         self._waiting: dict[str, _Account] = {}  # with commands queued, the least recently served first
         self._proposed: deque[tuple[int, _Proposed]] = deque()  # by log index
-        self._busy: dict[
-            int, float
-        ] = {}  # request ids that got `busy`, and until when they wait for deferred work
+        # request ids that got `busy`, and until when they wait for deferred work
+        self._busy: dict[int, float] = {}
         self._expiring = False  # by the last entry: every command would get `busy`
         self._count = 0
         self._size_bytes = 0

@@ -213,25 +213,25 @@ class HistoryBuilder(Office):
 def test_a_deferred_change_ends_as_an_immediate_one_whatever_happens_meanwhile(seed):
     expected = HistoryBuilder(seed, defers=False).run()
     with limited(TINY_BUDGET):
-        public_event = HistoryBuilder(seed, defers=True)
-        assert public_event.run() == expected
-    assert public_event.seen["pending"]
+        history = HistoryBuilder(seed, defers=True)
+        assert history.run() == expected
+    assert history.seen["pending"]
 
 
 def before_the_deadlines():
     """One second before the request for today lapses. No-shows are released 15 minutes later."""
-    public_event = HistoryBuilder(0, defers=True)
-    public_event.now_ms += 3 * HOUR_MS - 1_000
-    return public_event
+    history = HistoryBuilder(0, defers=True)
+    history.now_ms += 3 * HOUR_MS - 1_000
+    return history
 
 
 @pytest.mark.parametrize("wait_ms", [1_000, 901_000], ids=["lapse", "release"])
 def test_no_timer_gets_to_a_booking_before_the_change_that_cancels_it(wait_ms):
-    public_event = before_the_deadlines()
-    consent = replace(KEEP, then="cancel", review=Review(0, "", public_event.now_ms))
+    history = before_the_deadlines()
+    consent = replace(KEEP, then="cancel", review=Review(0, "", history.now_ms))
     closure = ReviseSpace(
         "hq",
-        public_event.revision,
+        history.revision,
         "HQ",
         "Europe/Moscow",
         60,
@@ -241,10 +241,10 @@ def test_no_timer_gets_to_a_booking_before_the_change_that_cancels_it(wait_ms):
         consent,
     )
     with limited(TINY_BUDGET):
-        public_event.ok(closure, "root")
-        public_event.now_ms += wait_ms
-        drain(public_event)
-    assert {booking.status for booking in public_event.state.bookings.by_id.values()} == {"cancelled"}
+        history.ok(closure, "root")
+        history.now_ms += wait_ms
+        drain(history)
+    assert {booking.status for booking in history.state.bookings.by_id.values()} == {"cancelled"}
 
 
 @pytest.mark.parametrize(
@@ -252,10 +252,10 @@ def test_no_timer_gets_to_a_booking_before_the_change_that_cancels_it(wait_ms):
     [(AnswerRequest("A2-0", True), 1_000), (AnswerSeries("A2", True, ""), 1_000), (CheckIn("A0-0"), 901_000)],
 )
 def test_no_command_gets_to_a_booking_before_its_overdue_deadline(command, wait_ms, monkeypatch):
-    public_event = before_the_deadlines()
-    public_event.now_ms += wait_ms
+    history = before_the_deadlines()
+    history.now_ms += wait_ms
     monkeypatch.setattr("deskraft.statemachine.upkeep.MAX_DUE_PER_ENTRY", 0)
-    assert public_event.do(command, session="s-root").code == "busy"
+    assert history.do(command, session="s-root").code == "busy"
 
 
 def closed_office(version=VERSION):

@@ -32,7 +32,7 @@ from scripts.tools.nightly.mutations import ROOMS, ROOT, Mutant, mutants, plant
 TESTS = (
     "tests/statemachine", "tests/scenarios", "tests/simulation/test_world.py",
     *(f"tests/node/test_{name}.py" for name in (
-        "birth", "elections", "identity", "inheriting", "membership", "outbox", "pipeline", "reads", "receipts", "replication", "requests",
+        "bootstrap", "elections", "identity", "inheriting", "membership", "outbox", "pipeline", "reads", "receipts", "replication", "requests",
         "segments", "storage", "transfer", "verification", "writer",
     )),
 )  # fmt: skip

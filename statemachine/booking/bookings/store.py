@@ -73,9 +73,8 @@ class BookingStore:
         # By UTC day and user. A single id, the usual case, has no tuple around it.
         self.live_by_day: dict[int, dict[str, LiveOfDay | str]] = {}
         self.live_by_user: dict[str, LiveOfDay] = {}  # oldest first; those that are over may be left out
-        self._prune_at: dict[
-            str, int
-        ] = {}  # by user: the length of `live_by_user` at which it is pruned next
+        # by user: the length of `live_by_user` at which it is pruned next
+        self._prune_at: dict[str, int] = {}
         # By `seat_name` and UTC day of the start; by start.
         self.live_by_seat: dict[str, dict[int, tuple[str, ...]]] = {}
         # Cancelled or released after they had begun, by `day_name` of the space and the start: the front desk shows them.

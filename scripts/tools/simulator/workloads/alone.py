@@ -47,6 +47,7 @@ class Alone:
         second_factors: bool = False,
     ) -> None:
         self.seed = seed
+        self.settings = Settings()
         self.calm = False
         self.state, self.twin = State(), State()
         self.state.version = self.twin.version = VERSION  # what is new is used as well
@@ -91,7 +92,7 @@ class Alone:
 
     def run(self, seconds: float) -> None:
         """The people do what they do; then time goes on until nothing is due."""
-        bootstrap_command = next(preparations(Settings(), 0.0))
+        bootstrap_command = next(preparations(self.settings, 0.0))
         self.begin(bootstrap_command, "x", "")
         self.product.start()
         self.at(BOOTSTRAP_AT, self._apply)
