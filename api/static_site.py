@@ -68,7 +68,11 @@ _TYPES = {
 _PAGES = {"/": ("index.html", "The web page"), "/docs": ("docs.html", "A reader of the API document")}
 _READER = ("docs.js", "docs.css")  # the reader's alone; the page does without
 # The styles of `style.css`, `controls.js` and `timeline.js`. The others come with `others.js`.
-_FIRST_STYLES = ("base.css", *(f"screens/book/{name}.css" for name in ("list", "plan", "style")))
+_FIRST_STYLES = (
+    "base.css",
+    "lib/date_picker.css",
+    *(f"screens/book/{name}.css" for name in ("list", "plan", "style")),
+)
 _CONTROLS_STYLES = ("lib/dialog.css", "lib/layout.css", "screens/book/bar.css")
 _TIMELINE_STYLES = ("screens/book/grid.css",)
 _ADMIN = "screens/admin/"  # its styles come with `admin.js`, except those that other screens share
@@ -358,7 +362,7 @@ def _preloads(context: RequestContext, timeline: str) -> str:
 
 
 def _outline(context: RequestContext, sample_language: str) -> str:
-    """The top of the booking screen as `date_picker.js` will draw it: where the visitor is."""
+    """The top of the booking screen as `space_and_date.js` will draw it: where the visitor is."""
     spaces = listed_spaces(context.services.replica.state)
     if not spaces:
         return ""

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 from axe_playwright_python.async_playwright import Axe
-from playwright.async_api import Page, ViewportSize, expect
+from playwright.async_api import Locator, Page, ViewportSize, expect
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 NEEDED = "no Chromium on this machine (apt-get install chromium)"
@@ -71,3 +71,12 @@ async def assert_no_sideways_scroll(page: Page) -> None:
         "[document.scrollingElement.scrollWidth, document.scrollingElement.clientWidth]"
     )
     assert widths[0] <= widths[1], f"{widths[0]} px wide in a window of {widths[1]} px"
+
+
+async def row_action(row: Locator, name: str) -> None:
+    """Press an action of a row, in the row itself or in its menu."""
+    button = row.locator(f"[data-act={name}]")
+    await button.wait_for(state="attached")
+    if not await button.is_visible():
+        await row.locator("[data-act=menu]").click()
+    await button.click()

@@ -187,7 +187,7 @@ async def test_a_group_gets_a_zone_and_limits(node: Node, page: Page, open_page:
     await page.get_by_role("button", name="Add a person").click()
     await dialog(page).locator("[name=login]").fill("annie")
     await send(page, "Add a person")
-    await expect(page.locator(".admin-list")).to_contain_text("annie")
+    await expect(page.get_by_role("table")).to_contain_text("annie")
     await assert_accessible(page)
 
     await show(page, "space?id=hq&tab=rules")

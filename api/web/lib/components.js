@@ -14,6 +14,44 @@ export const chip = (kind, glyph, text) =>
     text,
   );
 
+// Amber waits for someone, green is in order, and grey is over.
+const STATUSES = {
+  requested: ["warn", "…"],
+  late: ["warn", "!"],
+  confirmed: ["good", "●"],
+  fixed: ["good", "●"],
+  here: ["good filled", "✓"],
+  completed: ["", "✓"],
+  cancelled: ["", "×"],
+  declined: ["", "×"],
+  released: ["", "⊘"],
+};
+
+/** The status of a booking. */
+export const statusChip = (status, text) => chip(STATUSES[status][0], STATUSES[status][1], text);
+
+/** The title of a screen, and its buttons. */
+export const pageHead = (title, ...actions) =>
+  el("header", { class: "view-head" }, el("h1", { text: title }), el("div", { class: "acts" }, actions));
+
+/** A choice between views of the same data. `options`: [[value, text]]. */
+export function segmented(label, options, chosen, onChange) {
+  const buttons = options.map(([value, text]) => {
+    const click = ({ currentTarget }) => {
+      for (const button of buttons) button.setAttribute("aria-pressed", String(button === currentTarget));
+      onChange(value);
+    };
+    return el("button", {
+      type: "button",
+      value,
+      text,
+      "aria-pressed": String(value === chosen),
+      on: { click },
+    });
+  });
+  return el("div", { class: "segmented", role: "group", "aria-label": label }, buttons);
+}
+
 /** While nothing is known yet. */
 export const placeholder = (rows) =>
   el(

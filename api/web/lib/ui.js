@@ -137,9 +137,5 @@ export async function busy(button, work) {
   }
 }
 
-/**
- * That there is nothing, and what to do about it.
- *
- * @type {(text: string, action?: Node | null) => HTMLElement}
- */
-export const empty = (text, action = null) => el("div", { class: "empty" }, el("p", { text }), action);
+/** That there is nothing, and the buttons or links to the next step. */
+export const empty = (text, ...actions) => el("div", { class: "empty" }, el("p", { text }), actions);

@@ -32,7 +32,7 @@ TAPS = {
     "a part of the day": ".book-parts button",
     "a filter": ".book-chip input",
     "Find me a desk": ".book-find",
-    "another date": ".book-day:not(:has(:checked)) input >> nth=1",
+    "another date": ".date-day:not(:has(:checked)) input >> nth=1",
     "more desks": ".book-more",
 }
 PLAN_TAPS = {

@@ -3,6 +3,7 @@
 
 import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
+import { fileDrop } from "../../lib/file_drop.js";
 import { apiLanguage, locale } from "../../lib/i18n.js";
 import { dayName } from "../../lib/time.js";
 import {
@@ -109,7 +110,7 @@ async function closeByFile(space, send) {
   const wish = await form({
     title: t("import"),
     send: t("importNow"),
-    content: [field(t("file"), file.input, t("closuresHint")), shown],
+    content: [fileDrop(file.input, t("closuresHint")), shown],
     work: () => looking.then(() => checked),
   });
   if (wish) await send(wish, file.input.files?.[0].name, "/closures");

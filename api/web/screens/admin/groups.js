@@ -2,7 +2,10 @@
 
 import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
+import { rowActions } from "../../lib/row_actions.js";
 import { nameOf } from "../../lib/session.js";
+import { dataTable, tableRow } from "../../lib/table.js";
+import { empty } from "../../lib/ui.js";
 import { button, field, fill, folded, form, frame, href, load, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
@@ -51,17 +54,18 @@ function list(container) {
   load(body, async () => {
     const { items } = (await apiRequest("GET", ALL)).body;
     const rows = items.map((each) =>
-      el(
-        "li",
-        {},
+      tableRow([
         el("a", { href: href("groups", { id: each.id }), text: each.name }),
-        el("span", { class: "note", text: `${each.id} · ${t("people_", { count: each.count })}` }),
-      ),
+        t("people_", { count: each.count }),
+        each.id,
+      ]),
     );
     fill(
       body,
       el("p", { class: "note", text: t("groupsHint") }),
-      items.length ? el("ul", { class: "admin-list card" }, ...rows) : el("p", { text: t("noGroups") }),
+      items.length
+        ? dataTable(t("groups"), [t("name"), t("people"), t("id")], rows)
+        : empty(t("noGroups"), button(t("firstGroup"), create, "")),
     );
   });
 }
@@ -84,45 +88,44 @@ function group(container, id) {
           },
           parts.danger ? "danger" : "",
         );
-      const rows = members.map((who) =>
-        el(
-          "li",
-          {},
-          el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
-          button(
-            t("takeAway"),
-            async () => {
-              await change({ remove: [who.id] });
-              await draw();
-            },
-            "quiet",
-            { "aria-label": `${t("takeAway")}: ${nameOf(who)}` },
+      const addPerson = () =>
+        act(t("addPerson"), {
+          content: field(
+            t("login"),
+            el("input", {
+              name: "login",
+              required: true,
+              maxlength: 64,
+              autocomplete: "off",
+              autocapitalize: "none",
+              autofocus: true,
+            }),
           ),
-        ),
+          work: async (shape) => {
+            const login = String(new FormData(shape).get("login")).trim();
+            const who = (await apiRequest("GET", `/api/v1/people/${encodeURIComponent(login)}`)).body;
+            return change({ add: [who.id] });
+          },
+        });
+      const rows = members.map((who) =>
+        tableRow([
+          el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
+          rowActions(nameOf(who), [
+            {
+              name: "remove",
+              text: t("takeAway"),
+              primary: true,
+              act: () => change({ remove: [who.id] }).then(draw),
+            },
+          ]),
+        ]),
       );
       fill(
         body,
         el(
           "div",
           { class: "row" },
-          act(t("addPerson"), {
-            content: field(
-              t("login"),
-              el("input", {
-                name: "login",
-                required: true,
-                maxlength: 64,
-                autocomplete: "off",
-                autocapitalize: "none",
-                autofocus: true,
-              }),
-            ),
-            work: async (shape) => {
-              const login = String(new FormData(shape).get("login")).trim();
-              const who = (await apiRequest("GET", `/api/v1/people/${encodeURIComponent(login)}`)).body;
-              return change({ add: [who.id] });
-            },
-          }),
+          members.length > 0 && addPerson(),
           act(t("rename"), {
             content: nameField(name),
             work: async (shape) => {
@@ -148,7 +151,7 @@ function group(container, id) {
             "danger",
           ),
         ),
-        members.length ? el("ul", { class: "admin-list card" }, ...rows) : el("p", { text: t("nobodyIn") }),
+        members.length ? dataTable(t("people"), [t("name"), ""], rows) : empty(t("nobodyIn"), addPerson()),
       );
     });
   draw();

@@ -3,6 +3,7 @@
 import { apiRequest } from "../../lib/api.js";
 import { el, find } from "../../lib/dom.js";
 import { locale } from "../../lib/i18n.js";
+import { weekdayPicker } from "../../lib/pickers.js";
 import {
   change,
   changedOf,
@@ -13,7 +14,6 @@ import {
   readSpace,
   t,
   ValidationError,
-  weekday,
 } from "./common.js";
 
 const WHOLE_DAY = "day";
@@ -120,15 +120,7 @@ export function nameFields(draft) {
 
 /** The working days, their hours and the length of a slot. `check()` throws a ValidationError when they do not fit together. */
 export function hoursFields(draft) {
-  const ticks = DAYS.map((value, number) =>
-    el("input", {
-      type: "checkbox",
-      name: "day",
-      value,
-      checked: draft.days.includes(value),
-      "aria-label": weekday(number),
-    }),
-  );
+  const days = weekdayPicker(t("setup.days"), draft.days);
   const [opens, closes] = ["opens", "closes"].map((name) => clockInput(draft[name], t(name), { name }));
   const closing = () => (closes.value === "00:00" ? "24:00" : closes.value);
   const length = () => minutesOf(closing()) - minutesOf(opens.value);
@@ -142,17 +134,14 @@ export function hoursFields(draft) {
   const slots = [...new Set([...SLOTS, chosen, WHOLE_DAY])].map((each) => [String(each), slotText(each)]);
   const slot = choice(slots, String(chosen), { name: "slot" });
   const read = () => ({
-    days: ticks.filter((each) => each.checked).map((each) => each.value),
+    days: days.read(),
     opens: opens.value,
     closes: closing(),
     slot_minutes: slot.value === WHOLE_DAY ? length() : Number(slot.value),
   });
-  const days = ticks.map((tick, number) =>
-    el("label", {}, tick, el("span", { text: weekday(number, "short") })),
-  );
   return {
     nodes: [
-      el("fieldset", {}, el("legend", { text: t("setup.days") }), el("div", { class: "setup-days" }, days)),
+      days.node,
       el(
         "div",
         { class: "setup-times" },

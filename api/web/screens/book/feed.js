@@ -5,6 +5,7 @@
 // time.
 
 import { apiRequest, onConnection } from "../../lib/api.js";
+import { weekdayOf } from "../../lib/date_picker.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { late } from "../../lib/others.js";
@@ -13,7 +14,6 @@ import { user } from "../../lib/session.js";
 import { isLive, spaces } from "../../lib/spaces.js";
 import { daysAfter } from "../../lib/time.js";
 import { busy, toast } from "../../lib/ui.js";
-import { weekdayOf } from "./date_picker.js";
 import { Day, opensThrough, placesOf, withNight } from "./day.js";
 import { memberParts } from "./late.js";
 

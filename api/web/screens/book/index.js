@@ -1,6 +1,6 @@
 // The booking screen. This file holds the space, the date and the day that are shown, and joins the parts:
 //
-//   date_picker.js, time_picker.js, filters.js   where, when and what kind of desk
+//   space_and_date.js, time_picker.js, filters.js   where, when and what kind of desk
 //   feed.js, day.js                              the day's slots, kept current by events
 //   stage.js                                     the plan, the desk list or the timeline
 //   selection.js, finder.js                      what is selected, by the user or for them
@@ -19,12 +19,12 @@ import { user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { busy, empty, problemText } from "../../lib/ui.js";
-import { DatePicker, firstOpen } from "./date_picker.js";
 import { DayFeed } from "./feed.js";
 import { Filters } from "./filters.js";
 import { placeOf } from "./labels.js";
 import { memberParts } from "./late.js";
 import { Selection } from "./selection.js";
+import { firstOpen, SpaceAndDate } from "./space_and_date.js";
 import { Stage } from "./stage.js";
 import { TimePicker } from "./time_picker.js";
 
@@ -52,7 +52,7 @@ class Screen {
     this.container = container;
     this.feed = new DayFeed(this);
     this.selection = new Selection(this);
-    this.datePicker = new DatePicker((spaceId, date) => this.visit(spaceId, date));
+    this.spaceAndDate = new SpaceAndDate((spaceId, date) => this.visit(spaceId, date));
     this.timePicker = new TimePicker((first, last) => this.selection.setHours(first, last));
     this.filters = new Filters(() => this.stage.filter());
     this.filters.search.addEventListener("keydown", ({ key }) => {
@@ -97,7 +97,7 @@ class Screen {
     const before = late.booking?.chosen();
     const wanted = parameters.space || before?.place.space_id || localStorage.getItem(SPACE);
     this.space = this.spaces.find(({ id }) => id === wanted?.toLowerCase()) || this.spaces[0];
-    await this.datePicker.prepare(this.space);
+    await this.spaceAndDate.prepare(this.space);
     if (!this.container.isConnected) return () => {}; // another view is shown by now
     this.date = /^\d{4}-\d\d-\d\d$/.test(parameters.date)
       ? parameters.date
@@ -158,13 +158,13 @@ class Screen {
 
   /** Draw what is known already. The rest appears with the day, all at once, so that nothing shifts. */
   mount() {
-    this.datePicker.draw(this.spaces, this.space, this.date, user());
-    this.datePicker.head.append(this.stage.tabs);
+    this.spaceAndDate.draw(this.spaces, this.space, this.date, user());
+    this.spaceAndDate.head.append(this.stage.tabs);
     this.container.classList.add("book");
     clear(this.container).append(
       el("h1", { class: "unseen", text: translate("book.title") }),
-      this.datePicker.head,
-      this.datePicker.days,
+      this.spaceAndDate.head,
+      this.spaceAndDate.days.node,
       this.tools,
       this.stage.notice,
       this.stage.nothing,
@@ -192,7 +192,7 @@ class Screen {
     this.day = day;
     day.moving = this.actions?.moving ?? null;
     this.selection.reset(isSameDate);
-    this.datePicker.draw(this.spaces, this.space, this.date, user(), day.slots[0]);
+    this.spaceAndDate.draw(this.spaces, this.space, this.date, user(), day.slots[0]);
     this.filters.draw(this.space, day.rows.length);
     if (!isSameDate) this.finder?.offerUsual();
     this.tools.hidden = !this.selection.hours;

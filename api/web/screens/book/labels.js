@@ -1,11 +1,11 @@
 // What places and times are called on the booking screen. Events tell times in UTC; people read the clocks of
 // the space.
 
+import { dayInWords } from "../../lib/date_picker.js";
 import { translate } from "../../lib/i18n.js";
 import { fieldTexts, labelOf, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, durationName, hoursName, localText, spanName } from "../../lib/time.js";
 import { refusalText } from "../../lib/ui.js";
-import { dayInWords } from "./date_picker.js";
 
 const local = (instant, space) =>
   instant.endsWith("Z") ? localText(Date.parse(instant), space.timezone) : instant;

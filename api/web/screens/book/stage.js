@@ -48,13 +48,13 @@ export class Stage {
     this.view = this.list;
     this.tabs = el(
       "div",
-      { class: "book-tabs", role: "group", "aria-label": translate("book.layout"), hidden: true },
+      { class: "segmented book-tabs", role: "group", "aria-label": translate("book.layout"), hidden: true },
       this.tab("plan", "map"),
       this.tab("grid", "list"),
     );
     this.count = el("span", { class: "book-count quiet", role: "status" });
     this.notice = el("p", { class: "book-notice", role: "status" });
-    this.nothing = el("div", { class: "card", hidden: true });
+    this.nothing = el("div", { hidden: true });
     this.map = el("div", { class: "book-map" }, this.plan.node);
     this.more = el("button", { type: "button", class: "book-more", on: { click: () => this.showMore() } });
     this.desks = el("div", { class: "book-desks" });

@@ -1,0 +1,64 @@
+// The day that a screen shows: a strip of dates and a calendar field. Native inputs do the work, so keyboards,
+// thumbs and screen readers know them.
+
+import { clear, el, find, icon } from "./dom.js";
+import { translate } from "./i18n.js";
+import { daysAfter, inWords } from "./time.js";
+
+export const STRIP_DAYS = 14;
+
+export const weekdayOf = (date) => inWords(date, { weekday: "short" });
+export const monthOf = (date) => inWords(date, { month: "short" });
+export const dayInWords = (date) => inWords(date, { weekday: "long", day: "numeric", month: "long" });
+
+export class DatePicker {
+  wasScrolled = false;
+
+  /** `onChange(date)` is called with what the user picks, and the caller then draws it. */
+  constructor(onChange) {
+    this.strip = el("div", { class: "date-strip", role: "radiogroup", "aria-label": translate("book.date") });
+    this.input = el("input", {
+      "aria-label": translate("book.other-date"),
+      on: { click: () => matchMedia("(pointer: coarse)").matches && this.input.showPicker() }, // a phone shows only an icon
+    });
+    this.node = el(
+      "div",
+      {
+        class: "date-picker",
+        on: { change: ({ target }) => target.value && target.validity.valid && onChange(target.value) },
+      },
+      this.strip,
+      el("span", { class: "date-other" }, icon("calendar"), this.input),
+    );
+  }
+
+  /** Show the date `value`. Days for which `isOpen(date)` is false are struck through. */
+  draw({ value, today, min = "2000-01-01", max = "2100-12-31", isOpen = (_) => true }) {
+    const first = value < today && value >= min ? value : today;
+    const ahead = Array.from({ length: STRIP_DAYS }, (_, days) => daysAfter(first, days));
+    const dates = [...new Set([...ahead.filter((date) => date <= max), today, value])].sort();
+    const state = `${today} ${dates} ${dates.map(isOpen)}`;
+    // An unchanged strip keeps the focus.
+    if (state !== this.state)
+      clear(this.strip).append(...dates.map((date) => day(date, date === today, isOpen(date))));
+    this.state = state;
+    const chosen = find(this.strip, `[value="${value}"]`);
+    chosen.checked = true;
+    Object.assign(this.input, { type: "date", min, max, value });
+    // Scrolling lays the page out, and the first days of a new strip are in sight.
+    this.wasScrolled ||= dates.indexOf(value) > 1;
+    if (this.wasScrolled) chosen.parentNode.scrollIntoView({ block: "nearest", inline: "center" });
+  }
+}
+
+function day(date, isToday, isOpen) {
+  const name = `${dayInWords(date)}${isToday ? `, ${translate("book.today")}` : ""}${isOpen ? "" : `, ${translate("book.state.closed")}`}`;
+  return el(
+    "label",
+    { class: isOpen ? "date-day" : "date-day shut", title: name },
+    el("input", { type: "radio", name: "book-date", value: date, "aria-label": name }),
+    el("small", { text: isToday ? translate("book.today") : weekdayOf(date) }),
+    el("b", { text: String(Number(date.slice(8))) }),
+    el("small", { text: monthOf(date) }),
+  );
+}

@@ -1,0 +1,28 @@
+// The area on which a file is chosen or dropped. The file input covers it unseen, so the browser handles both.
+
+import { el, svg } from "./dom.js";
+import { translate } from "./i18n.js";
+
+const UPLOAD = "M12 16V5M7.5 9L12 4.5 16.5 9M5 20h14";
+
+/** `hint` names the formats. */
+export function fileDrop(input, hint = "") {
+  const name = el("b");
+  const area = el(
+    "label",
+    { class: "file-drop" },
+    input,
+    svg("svg", { class: "icon", viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: UPLOAD })),
+    name,
+    hint && el("small", { text: hint }),
+  );
+  const update = () => {
+    name.textContent = input.files[0]?.name ?? translate("admin.dropFile");
+  };
+  input.setAttribute("aria-label", translate("admin.file"));
+  input.addEventListener("change", update);
+  for (const type of ["dragenter", "dragleave", "drop"])
+    input.addEventListener(type, () => area.classList.toggle("over", type === "dragenter"));
+  update();
+  return area;
+}

@@ -1,0 +1,66 @@
+// Dates and weekdays in forms, and the date picker with buttons for the previous and the next day.
+
+import { DatePicker } from "./date_picker.js";
+import { el, icon } from "./dom.js";
+import { translate } from "./i18n.js";
+import { daysAfter, inWords } from "./time.js";
+
+export const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+const A_MONDAY = "2024-01-01";
+
+/** "Mon" for "mon", or "Monday" with the style "long". */
+export const weekdayName = (name, style = "short") =>
+  inWords(daysAfter(A_MONDAY, WEEKDAYS.indexOf(name)), { weekday: style });
+
+export const dateInput = (attributes = {}) =>
+  el("input", { type: "date", min: "2000-01-01", max: "2100-12-31", ...attributes });
+
+/** Seven switches. `read()` gives the chosen days, as in `WEEKDAYS`. */
+export function weekdayPicker(legend, chosen) {
+  const inputs = WEEKDAYS.map((value) =>
+    el("input", {
+      type: "checkbox",
+      name: "day",
+      value,
+      checked: chosen.includes(value),
+      "aria-label": weekdayName(value, "long"),
+    }),
+  );
+  const labels = inputs.map((input) =>
+    el("label", {}, input, el("span", { text: weekdayName(input.value) })),
+  );
+  return {
+    node: el("fieldset", {}, el("legend", { text: legend }), el("div", { class: "weekdays" }, labels)),
+    read: () => inputs.filter((input) => input.checked).map((input) => input.value),
+  };
+}
+
+/** A date picker between two arrows. */
+export class DayStepper extends DatePicker {
+  constructor(onChange) {
+    super(onChange);
+    const arrow = (days, drawing, label) =>
+      el(
+        "button",
+        {
+          type: "button",
+          class: "only",
+          "aria-label": label,
+          title: label,
+          on: { click: () => onChange(daysAfter(this.value, days)) },
+        },
+        icon(drawing),
+      );
+    this.previous = arrow(-1, "left", translate("parts.previousDay"));
+    this.next = arrow(1, "right", translate("parts.nextDay"));
+    this.strip.before(this.previous);
+    this.strip.after(this.next);
+  }
+
+  draw(options) {
+    super.draw(options);
+    this.value = options.value;
+    this.previous.disabled = this.value <= this.input.min;
+    this.next.disabled = this.value >= this.input.max;
+  }
+}

@@ -1,0 +1,42 @@
+// The table of all lists that have columns. On a phone its rows stack, unless it is wide.
+
+import { el } from "./dom.js";
+import { translate } from "./i18n.js";
+
+const isCheckbox = (content) => content?.type === "checkbox";
+const checkboxCell = (input) => el("td", { class: "select" }, el("label", {}, input));
+
+/** A row. Its header is the first cell that is no checkbox. A cell is a text, a node, a list of them, or a `<td>`. */
+export function tableRow(cells, attributes = {}) {
+  const header = cells.findIndex((content) => !isCheckbox(content));
+  const cell = (content, column) => {
+    if (content instanceof HTMLTableCellElement) return content;
+    if (isCheckbox(content)) return checkboxCell(content);
+    return column === header ? el("th", { scope: "row" }, content) : el("td", {}, content || null);
+  };
+  return el("tr", attributes, cells.map(cell));
+}
+
+/** An empty heading stands over the rows' actions. A `wide` table scrolls within its box. */
+export function dataTable(label, headings, rows, { wide = false } = {}) {
+  const heading = (content) =>
+    isCheckbox(content)
+      ? checkboxCell(content)
+      : el(
+          "th",
+          { scope: "col" },
+          content || el("span", { class: "unseen", text: translate("parts.actions") }),
+        );
+  return el(
+    "div",
+    wide
+      ? { class: "data-table wide", tabindex: 0, role: "region", "aria-label": label }
+      : { class: "data-table" },
+    el(
+      "table",
+      { "aria-label": label },
+      el("thead", {}, el("tr", {}, headings.map(heading))),
+      el("tbody", {}, rows),
+    ),
+  );
+}

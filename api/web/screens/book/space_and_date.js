@@ -1,0 +1,81 @@
+// Where and on which day: the list of spaces and the date picker.
+
+import { DatePicker, dayInWords, monthOf, STRIP_DAYS, weekdayOf } from "../../lib/date_picker.js";
+import { el, inSteps } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { clock, dateOf, daysAfter, foreignZone, localText, today } from "../../lib/time.js";
+import { hoursOn } from "./day.js";
+
+const HORIZON_DAYS = 3660; // where the space sets none
+
+/** How many days ahead one may book. */
+const horizonOf = (space, user) =>
+  user?.role === "admin" ? HORIZON_DAYS : Math.min(space.policy.horizon_days ?? HORIZON_DAYS, HORIZON_DAYS);
+
+/** The first date from today on which there is something left to book. */
+export function firstOpen(space) {
+  const now = localText(Date.now(), space.timezone);
+  const [first, hours] = [dateOf(now), hoursOn(space, dateOf(now))];
+  if (hours && minutes(clock(now)) < minutes(hours.closes)) return first;
+  for (let days = 1; days < STRIP_DAYS; days += 1)
+    if (hoursOn(space, daysAfter(first, days))) return daysAfter(first, days);
+  return first;
+}
+
+const minutes = (text) => 60 * Number(text.slice(0, 2)) + Number(text.slice(3));
+
+export class SpaceAndDate {
+  /** `visit(spaceId, date)` is called with what the user picks; the date is null for another space. */
+  constructor(visit) {
+    this.spaces = el("select", {
+      class: "book-space",
+      "aria-label": translate("book.space"),
+      on: { change: ({ target }) => visit(target.value, null) },
+    });
+    this.zone = el("p", { class: "quiet book-zone" });
+    this.paper = el("p", { class: "book-paper", "aria-hidden": "true" }); // the day, where the strip is not printed
+    this.days = new DatePicker((date) => visit(this.spaces.value, date));
+    this.head = el("div", { class: "book-head" }, this.spaces, this.paper, this.zone);
+  }
+
+  /** The first use of each of these loads tables of locales, time zones or names: together they are a long task. */
+  prepare({ timezone }) {
+    return inSteps(
+      () => this.days.input.setAttribute("type", "date"),
+      () => Intl.DateTimeFormat.supportedLocalesOf("en"),
+      () => weekdayOf("2000-01-01"),
+      () => today(timezone),
+      () => dayInWords("2000-01-01") + monthOf("2000-01-01"),
+    );
+  }
+
+  /**
+   * Show a space and a date. The time zone is that of the first slot, or of noon.
+   *
+   * @param {any} [slot]
+   */
+  draw(spaces, space, date, user, slot) {
+    const instant = slot?.starts_at ?? localText(Date.parse(`${date}T12:00Z`), space.timezone);
+    const zone = foreignZone(space.timezone, instant);
+    this.zone.textContent = zone && translate("book.zone", { zone });
+    // A date is drawn before its day has come, and again with it.
+    const state = `${space.id} ${date} ${today(space.timezone)} ${user?.role}`;
+    if (spaces === this.listed && state === this.state) return;
+    this.listed = spaces;
+    this.state = state;
+    this.spaces.replaceChildren(
+      ...spaces.map(({ id, name }) => el("option", { value: id, text: name, selected: id === space.id })),
+    );
+    this.spaces.disabled = spaces.length < 2;
+    const first = today(space.timezone);
+    const max = daysAfter(first, horizonOf(space, user));
+    this.days.draw({
+      value: date,
+      today: first,
+      min: first,
+      max,
+      isOpen: (day) => Boolean(hoursOn(space, day)),
+    });
+    this.paper.textContent = `${dayInWords(date)} ${date.slice(0, 4)}`;
+  }
+}
