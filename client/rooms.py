@@ -17,7 +17,7 @@ from urllib.parse import quote
 import msgspec
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.models import Booking, BookingPage, Invitee, Person, Planned, RoomOffer, Wish
+from deskraft.client.models import Booking, BookingPage, Invitee, Person, Planned, RoomOffer, Series, Wish
 from deskraft.wire.bookings import PeopleView, RoomOffersView
 
 if TYPE_CHECKING:
@@ -95,9 +95,31 @@ class Rooms:
         body = {"attendees": list(attendees), "language": language}
         return await self._client.send("PUT", _attendees_path(booking_id), body, Booking, key=key)
 
-    async def decline(self, booking_id: str, *, key: str | None = None) -> Booking:
-        """Decline an invitation. Raises Refused: "booking-not-found"."""
-        return await self._client.send("POST", f"{_attendees_path(booking_id)}/decline", {}, Booking, key=key)
+    async def change_series(
+        self,
+        series_id: str,
+        *,
+        subject: str | None = None,
+        attendees: Sequence[Invitee] | None = None,
+        from_booking_id: str | None = None,
+        language: str = "en",
+        key: str | None = None,
+    ) -> Series:
+        """Set the title, or replace the list, on all remaining dates; None leaves it. Raises Refused as `set_attendees` does."""
+        fields = {
+            "subject": subject,
+            "attendees": None if attendees is None else list(attendees),
+            "from_booking_id": from_booking_id,
+            "language": language,
+        }
+        body = {name: value for name, value in fields.items() if value is not None}
+        path = f"/api/v1/series/{quote(series_id, safe='')}"
+        return await self._client.send("PATCH", path, body, Series, key=key)
+
+    async def decline(self, booking_id: str, *, series: bool = False, key: str | None = None) -> Booking:
+        """Decline an invitation; with `series`, all remaining dates of it. Raises Refused: "booking-not-found"."""
+        path, body = f"{_attendees_path(booking_id)}/decline", {"series": True} if series else {}
+        return await self._client.send("POST", path, body, Booking, key=key)
 
     async def invitations(self, *, cursor: str | None = None) -> BookingPage:
         """One page of the upcoming meetings that the user is invited to."""
@@ -118,6 +140,7 @@ class BlockingRooms(Blocking):
     book = call(Rooms.book)
     book_series = call(Rooms.book_series)
     set_attendees = call(Rooms.set_attendees)
+    change_series = call(Rooms.change_series)
     decline = call(Rooms.decline)
     invitations = call(Rooms.invitations)
     find_people = call(Rooms.find_people)

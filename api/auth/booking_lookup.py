@@ -20,7 +20,7 @@ from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import WriteNote
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.rooms.model import SetAttendees
-from deskraft.statemachine.booking.series.model import CancelSeries, Series
+from deskraft.statemachine.booking.series.model import CancelSeries, ChangeSeries, Series
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 
@@ -94,6 +94,9 @@ async def _resolved(replica: Replica, user: User, command: Command, outcome: Out
         if command.from_booking_id not in ("", *series.booking_ids):
             raise ApiError("booking-not-found")
         return replace(outcome, code="ok", result=BasketResult(()))
+    if isinstance(command, ChangeSeries):
+        await visible_series(replica, user, command.series_id)
+        return replace(outcome, code="booking-completed")
     if isinstance(command, SetAttendees):
         await visible_booking(replica, user, command.booking_id)
         return replace(outcome, code="booking-completed")

@@ -296,6 +296,48 @@ async def test_a_series_invites_to_each_day_that_it_gets(office):
     assert {each["status"] for each in (await office.get(BOOKINGS, office.bob))["items"]} == {"cancelled"}
 
 
+async def test_title_and_attendees_change_for_all_remaining_dates_or_none(office):
+    node, bob = office.node, {"user_id": office.bob_id}
+    made = await good(await node.post(SERIES, weekly(subject="Old", attendees=[VERA]), office.alice), 201)
+    path, ids = f"{SERIES}/{made['id']}", [item["booking"]["id"] for item in made["items"]]
+
+    def lists(series):
+        return [
+            (item["subject"], [person["name"] for person in item["attendees"]]) for item in series["items"]
+        ]
+
+    body = {"subject": "New", "attendees": [VERA, bob], "from_booking_id": ids[1]}
+    changed = lists(await good(await node.patch(path, body, office.alice)))
+    assert changed == [("Old", ["Vera"]), ("New", ["Vera", "bob"]), ("New", ["Vera", "bob"])]
+    await good(await node.post(f"{BOOKINGS}/{ids[2]}/move", {"seat_id": "A1"}, office.alice))
+    for body, token, status, code in (
+        ({"subject": "X", "attendees": [VERA, bob, {"name": "Oleg"}]}, office.alice, 422, "over-capacity"),
+        ({"subject": "X", "attendees": [{"user_id": "unknown"}]}, office.alice, 404, "user-not-found"),
+        ({"subject": "X", "from_booking_id": "unknown"}, office.alice, 404, "booking-not-found"),
+        ({"subject": "X"}, office.admin, 403, "forbidden"),
+        ({"attendees": [{"user_id": office.alice_id}]}, office.bob, 404, "series-not-found"),
+        ({}, office.alice, 422, "invalid-body"),
+    ):
+        await expect_problem(await node.patch(path, body, token), status, code)
+    assert lists(await office.get(path)) == changed
+    await good(await node.post(f"{BOOKINGS}/{ids[1]}/attendees/decline", {"series": True}, office.bob))
+    assert (await office.get(BOOKINGS, office.bob))["items"] == []
+    await good(await node.post(f"{path}/cancel", None, office.alice))
+    await expect_problem(await node.patch(path, {"subject": "X"}, office.alice), 409, "booking-completed")
+
+
+async def test_listing_the_organiser_is_a_4xx_for_all_who_manage_the_meeting(office):
+    node, body = office.node, {"attendees": [{"user_id": office.alice_id}]}
+    assert (await node.put("/api/v1/me/deputies", {"logins": ["bob"]}, office.alice)).status < 300
+    path, series = await office.book(), await good(await node.post(SERIES, weekly(), office.alice), 201)
+    for token in (office.alice, office.bob, office.admin):
+        await expect_problem(await node.put(f"{path}/attendees", body, token), 422, "invalid-body")
+        await expect_problem(await node.patch(f"{SERIES}/{series['id']}", body, token), 422, "invalid-body")
+    await expect_problem(
+        await node.put(f"{path}/attendees", body, await node.user("eve")), 404, "booking-not-found"
+    )
+
+
 async def test_a_series_refuses_what_a_booking_refuses(office):
     many = [{"name": f"Guest {number}"} for number in range(40)]
     for body, status, code in (

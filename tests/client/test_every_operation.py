@@ -219,6 +219,7 @@ METHODS = {
     "POST /api/v1/series": how("plan", WISH, "FREQ=WEEKLY;COUNT=2", command="series book"),
     "GET /api/v1/series": how("series_page", command="series list"),
     "GET /api/v1/series/{series_id}": how("series", "s1", command="series show"),
+    "PATCH /api/v1/series/{series_id}": how("rooms.change_series", "s1", command="room change"),
     "POST /api/v1/series/{series_id}/cancel": how("cancel_series", "s1", command="series cancel"),
     "POST /api/v1/series/{series_id}/move": how("move_series", "s1", command="series move"),
     "POST /api/v1/bookings/cancel-days": how("cancel_days", "2026-12-01", command="away"),

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from aiohttp import web
+from msgspec import Meta
 
 from deskraft.api.auth.handlers import path_id, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.attendees import AttendeesBody, invitations_of
 from deskraft.api.booking.bookings.routes import ATTENDEE_PROBLEMS, booking_response
 from deskraft.api.booking.people_search import matching_people
-from deskraft.api.core.routing.bodies import EmptyBody
+from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.responses import json_response
@@ -17,6 +20,7 @@ from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.accounts.registration.rules import check_registration
 from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, SetAttendees
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingView, PeopleView
@@ -24,6 +28,13 @@ from deskraft.wire.bookings import BookingView, PeopleView
 MAX_RECENT_BOOKINGS = 200  # of the caller, whose attendees they know
 
 _OVER = ("booking-not-found", "booking-cancelled", "booking-completed")
+
+
+class DeclineBody(Body, frozen=True, omit_defaults=True):
+    """What to decline; the body is optional."""
+
+    series: Annotated[bool, Meta(description="Decline all remaining dates of the booking's series.")] = False
+
 
 ROUTES = Routes()
 
@@ -39,9 +50,9 @@ ROUTES = Routes()
 async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Response:
     """New attendees are invited and removed ones get a cancellation. The others keep their answers."""
     booking_id = path_id(context, "booking_id", "booking-not-found")
-    booking = context.services.replica.state.bookings.by_id.get(booking_id)
-    own_id = context.identity().user_id
-    organiser_id = own_id if booking is not None and booking.user_id == own_id else ""
+    user_id = context.identity().user_id
+    booking = booking_for(await context.read_state(), user_id, booking_id)
+    organiser_id = "" if booking is None else booking.user_id
     invitations = invitations_of(context, body.attendees, body.language, organiser_id)
     return booking_response(context, await submit(context, SetAttendees(booking_id, invitations), body))
 
@@ -50,14 +61,14 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
     "/api/v1/bookings/{booking_id}/attendees/decline",
     "Decline an invitation to a meeting",
     {200: BookingView},
-    body=EmptyBody,
+    body=DeclineBody,
     body_optional=True,
     problems=_OVER,
 )
-async def decline(context: RequestContext, body: EmptyBody) -> web.Response:
+async def decline(context: RequestContext, body: DeclineBody) -> web.Response:
     """The meeting leaves the caller's bookings and calendar, and their place in the room is free."""
     booking_id = path_id(context, "booking_id", "booking-not-found")
-    return booking_response(context, await submit(context, DeclineMeeting(booking_id), body))
+    return booking_response(context, await submit(context, DeclineMeeting(booking_id, body.series), body))
 
 
 @ROUTES.get("/api/v1/invitees", "Find users to invite", {200: PeopleView}, query=(SEARCH,))

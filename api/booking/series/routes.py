@@ -61,15 +61,17 @@ from deskraft.api.core.views.serializers import booking_view, etag, status_at, v
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking, at_its_time
-from deskraft.statemachine.booking.on_behalf import spaces_of
+from deskraft.statemachine.booking.on_behalf import may_manage, spaces_of
 from deskraft.statemachine.booking.series.model import (
     BookSeries,
     CancelSeries,
+    ChangeSeries,
     GiveUpDays,
     MoveSeries,
     Series,
     SeriesResult,
 )
+from deskraft.statemachine.booking.series.rules import remaining_bookings
 from deskraft.statemachine.limits import MAX_INVITED_AT_ONCE, MAX_SERIES_BOOKINGS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
@@ -137,6 +139,17 @@ class MoveSeriesBody(Body, frozen=True, omit_defaults=True):
     slots: SlotCount | None = None
 
 
+class ChangeSeriesBody(Body, frozen=True, omit_defaults=True):
+    """Changes to the bookings of a series that are not over. Omitted fields are unchanged."""
+
+    from_booking_id: Annotated[
+        Name | None, Meta(description="Only this booking and those that begin later.")
+    ] = None
+    subject: Subject | None = None
+    attendees: Attendees | None = None
+    language: GuestLanguage = "en"
+
+
 class DaysOffBody(ReasonBody, frozen=True, kw_only=True, omit_defaults=True):
     """The days to cancel, local to each space."""
 
@@ -191,9 +204,7 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
         found = occurrences(rule, space, *(local or _local(space, start_cell or 0)))
         if not found.cells:
             raise ApiError("invalid-body", errors=[("/rrule", "matches no dates")])
-        if len(body.attendees) > (most := MAX_INVITED_AT_ONCE // len(found.cells)):
-            reason = f"must have at most {most} attendees in a series of {len(found.cells)} days"
-            raise ApiError("invalid-body", errors=[("/attendees", reason)])
+        _require_few_attendees(len(body.attendees), len(found.cells))
         commands = [booking_command(context, space, body.seat_id, cell, body.slots) for cell in found.cells]
         series_id = uuid7(context.services.replica.now_ms())
         return BookSeries(
@@ -231,6 +242,12 @@ async def create(context: RequestContext, body: SeriesBody) -> web.Response:
     return json_response(view, outcome.index, status=201, extra=(location,))
 
 
+def _require_few_attendees(attendees: int, days: int) -> None:
+    if attendees * days > MAX_INVITED_AT_ONCE:
+        reason = f"must have at most {MAX_INVITED_AT_ONCE // days} attendees in a series of {days} days"
+        raise ApiError("invalid-body", errors=[("/attendees", reason)])
+
+
 def _local(space: Space, cell: int) -> tuple[date, time]:
     """The space's local date and time at the start of a cell."""
     shown = datetime.fromtimestamp(cell * CELL_SECONDS, zone_of(space.timezone))
@@ -240,9 +257,55 @@ def _local(space: Space, cell: int) -> tuple[date, time]:
 @ROUTES.get("/api/v1/series/{series_id}", "Get a series", {200: SeriesView}, problems=("series-not-found",))
 async def get(context: RequestContext, _: None) -> web.Response:
     """For its owner, their deputies and the space's staff."""
-    identity = context.identity()
-    state = await context.read_state()
-    user = context.user_of(state, identity)
+    context.identity()
+    return await _series_response(context, await context.read_state())
+
+
+@ROUTES.patch(
+    "/api/v1/series/{series_id}",
+    "Change the title or the attendees of a series",
+    {200: SeriesView},
+    body=ChangeSeriesBody,
+    problems=(
+        "series-not-found",
+        "booking-not-found",
+        "booking-completed",
+        "forbidden",
+        "user-not-found",
+        *ATTENDEE_PROBLEMS,
+        "no-room",
+    ),
+    example={
+        "subject": "Weekly planning",
+        "attendees": [{"name": "Vera Orlova", "email": "vera@example.org"}],
+    },
+)
+async def change(context: RequestContext, body: ChangeSeriesBody) -> web.Response:
+    """Changes all remaining dates or none. `attendees` replaces each date's list, and those who stay keep their answers.
+
+    Only the owner can set `subject`.
+    """
+    series_id = path_id(context, "series_id", "series-not-found")
+    if body.subject is None and body.attendees is None:
+        raise ApiError("invalid-body", errors=[("", "contains no changes")])
+    invitations = None
+    if body.attendees is not None:
+        user_id, organiser_id = context.identity().user_id, ""
+        state = await context.read_state()
+        series = state.bookings.series.get(series_id)
+        if series is not None and may_manage(state, user_id, series.user_id, spaces_of(state, series)):
+            organiser_id = series.user_id
+            dates = remaining_bookings(state, series, body.from_booking_id or "", state.now_ms)
+            _require_few_attendees(len(body.attendees), len(dates))
+        invitations = invitations_of(context, body.attendees, body.language, organiser_id)
+    await submit(
+        context, ChangeSeries(series_id, body.from_booking_id or "", body.subject, invitations), body
+    )
+    return await _series_response(context, context.services.replica.state)
+
+
+async def _series_response(context: RequestContext, state: State) -> web.Response:
+    user = context.user_of(state, context.identity())
     replica = context.services.replica
     series = await visible_series(replica, user, context.request.match_info["series_id"])
     now_ms = replica.now_ms()
@@ -250,7 +313,15 @@ async def get(context: RequestContext, _: None) -> web.Response:
     items = [booking_view(booking, state, status_at(booking, now_ms), user.id) for booking in bookings]
     view = SeriesView(series.id, series.user_id, series.rule, items)
     shown = [
-        (item.revision, item.status, item.timezone, item.seat_label, item.subject is None, item.check_in_by)
+        (
+            item.revision,
+            item.status,
+            item.timezone,
+            item.seat_label,
+            item.subject is None,
+            item.check_in_by,
+            item.attendees,
+        )
         for item in items
     ]
     return json_response(view, context.index, extra=(etag(series.revision, shown),))

@@ -19,6 +19,12 @@ def capacity_of(tables: Tables, space_id: str, seat_id: str) -> int:
     return 0 if details is None else details.capacity
 
 
+def held_capacity(tables: Tables, booking: Booking) -> int:
+    """The capacity of a booking's room, or of the approved room that a declined change would return it to, if that is smaller."""
+    places = filter(None, (place_of(booking), approved_place(tables, booking)))
+    return min(capacity_of(tables, place.space_id, place.seat_id) for place in places)
+
+
 def is_overfull(tables: Tables, booking: Booking, capacity: int | None = None) -> bool:
     """Whether a booking has more people than its seat holds, or would hold with this capacity."""
     meeting = tables.meetings.by_booking.get(booking.id)

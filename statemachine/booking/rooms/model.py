@@ -103,16 +103,18 @@ class SetAttendees(Record, frozen=True, tag=311):
 
 
 class DeclineMeeting(Record, frozen=True, tag=312):
-    """The session's user will not attend. Declining twice gives the same outcome."""
+    """The session's user will not attend. Declining twice gives the same outcome. `series`: nor any other remaining date of its series."""
 
     booking_id: str
+    series: bool = False
 
 
 class DeclineAsGuest(Record, frozen=True, tag=313):
-    """A guest will not attend; the node has verified the link from their invitation."""
+    """A guest will not attend; the node has verified the link from their invitation. `series`: as in `DeclineMeeting`."""
 
     booking_id: str
     number: int
+    series: bool = False
 
 
 class AttendeeNotified(Record, frozen=True, tag="attendee-notified"):

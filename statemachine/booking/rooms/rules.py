@@ -6,6 +6,7 @@ Whoever may change the booking may change its list. Attendees take no seat of th
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 
 from msgspec.structs import replace
@@ -20,7 +21,7 @@ from deskraft.statemachine.booking.front_desk.rules import book_for
 from deskraft.statemachine.booking.hidden_seats import conceal
 from deskraft.statemachine.booking.policies import may_act_for
 from deskraft.statemachine.booking.rooms import notices, quotas
-from deskraft.statemachine.booking.rooms.limits import capacity_of
+from deskraft.statemachine.booking.rooms.limits import capacity_of, held_capacity
 from deskraft.statemachine.booking.rooms.model import (
     Attendee,
     AttendeeDeclined,
@@ -84,7 +85,7 @@ def refusal_of_meetings(
         )
         if fault is not None:
             return context.refuse(fault)
-    if fault := _check_invitees(tables, context, invitations, organiser_id, None, len(wants)):
+    if fault := _check_invitees(tables, context, invitations, organiser_id, [None] * len(wants)):
         return context.refuse(fault)
     capacity = min(capacity_of(tables, want.space_id, want.seat_id) for want in wants)
     if not capacity:
@@ -106,28 +107,43 @@ def set_attendees(
     booking = booking_for(tables, actor_id, command.booking_id)
     if booking is None:
         return context.refuse(not_found_code(tables, command.booking_id))
-    meeting = tables.meetings.by_booking.get(booking.id)
-    fault = _check_not_over(context, booking) or _check_invitees(
-        tables, context, invitations, booking.user_id, meeting
-    )
-    if fault is not None:
-        return context.refuse(fault)
-    known = _listed(meeting)
-    keys = [identity_of(each) for each in invitations.invitees]
-    headcount = 1 + sum(key not in known or known[key].status == "invited" for key in keys)
-    if headcount > (1 if meeting is None else meeting.headcount):
-        places = [(booking.space_id, booking.seat_id)]
-        request = tables.requests.open.get(booking.id)
-        if request is not None and request.approved is not None:  # a decline would put it back there
-            places.append((request.approved.space_id, request.approved.seat_id))
-        capacity = min(capacity_of(tables, *place) for place in places)
-        if not capacity:
-            return context.refuse("not-a-room")
-        if headcount > capacity:
-            return context.refuse("over-capacity", details=Limit(capacity))
+    if (refusal := refusal_of_lists(tables, context, (booking,), invitations)) is not None:
+        return refusal
     position = len(context.events)
-    if meeting is None and not keys:
-        return Outcome("ok", context.index, position, booking)
+    return Outcome(
+        "ok", context.index, position, replace_list(tables, context, booking, invitations, actor_id)
+    )
+
+
+def refusal_of_lists(
+    tables: Tables, context: ApplyContext, bookings: Sequence[Booking], invitations: Invitations
+) -> Outcome | None:
+    """Why these people cannot be the attendees of all these bookings, which have one organiser."""
+    meetings = [tables.meetings.by_booking.get(booking.id) for booking in bookings]
+    fault = next(filter(None, (_check_not_over(context, booking) for booking in bookings)), None)
+    if fault := fault or _check_invitees(tables, context, invitations, bookings[0].user_id, meetings):
+        return context.refuse(fault)
+    keys = [identity_of(invitee) for invitee in invitations.invitees]
+    for booking, meeting in zip(bookings, meetings, strict=True):
+        listed = _listed(meeting)
+        headcount = 1 + sum(key not in listed or listed[key].status == "invited" for key in keys)
+        if headcount > (1 if meeting is None else meeting.headcount):
+            capacity = held_capacity(tables, booking)
+            if not capacity:
+                return context.refuse("not-a-room")
+            if headcount > capacity:
+                return context.refuse("over-capacity", details=Limit(capacity))
+    return None
+
+
+def replace_list(
+    tables: Tables, context: ApplyContext, booking: Booking, invitations: Invitations, actor_id: str
+) -> Booking:
+    """Give an existing booking a list that `refusal_of_lists` accepts. Returns the booking with its new revision."""
+    meeting = tables.meetings.by_booking.get(booking.id)
+    position = len(context.events)
+    if meeting is None and not invitations.invitees:
+        return booking
     booking = replace(booking, revision=context.revision)
     tables.bookings.move(booking)
     context.record(BookingNoted(booking, actor_id, context.now_ms))
@@ -135,7 +151,7 @@ def set_attendees(
     if meeting is not None:
         notices.announce(tables, context, booking.id)
     invite(tables, context, booking, invitations, actor_id)
-    return Outcome("ok", context.index, position, booking)
+    return booking
 
 
 @rule(DeclineMeeting, grows=False, attributed=False)
@@ -144,7 +160,8 @@ def decline_meeting(
 ) -> Outcome:
     """Decline as a member. To anybody who is not on the list, the booking does not exist."""
     meeting = tables.meetings.by_booking.get(command.booking_id)
-    return _decline(tables, context, meeting, None if meeting is None else meeting.member(envelope.scope))
+    member = None if meeting is None else meeting.member(envelope.scope)
+    return _decline(tables, context, meeting, member, series=command.series)
 
 
 @rule(DeclineAsGuest, session=False, grows=False, attributed=False)
@@ -154,23 +171,47 @@ def decline_as_guest(
     """Decline by the link in an invitation."""
     meeting = tables.meetings.by_booking.get(command.booking_id)
     guest = None if meeting is None else meeting.numbered(command.number)
-    return _decline(tables, context, meeting, None if guest is None or guest.user_id else guest)
+    return _decline(
+        tables, context, meeting, None if guest is None or guest.user_id else guest, series=command.series
+    )
 
 
 def _decline(
-    tables: Tables, context: ApplyContext, meeting: Meeting | None, attendee: Attendee | None
+    tables: Tables, context: ApplyContext, meeting: Meeting | None, attendee: Attendee | None, *, series: bool
 ) -> Outcome:
-    if meeting is None or attendee is None or attendee.status == "removed":
+    if meeting is None or attendee is None or (attendee.status == "removed" and not series):
         return context.refuse("booking-not-found")
     booking, position = tables.bookings.by_id[meeting.booking_id], len(context.events)
-    if attendee.status == "invited":
-        if (fault := _check_not_over(context, booking)) is not None:
-            return context.refuse(fault)
-        context.record(AttendeeDeclined(booking, attendee.user_id, attendee.number, context.now_ms))
-        declined = notices.notify(tables, context, booking, replace(attendee, status="declined"), "cancelled")
-        attendees = tuple(declined if each is attendee else each for each in meeting.attendees)
-        notices.store(tables, context, replace(meeting, attendees=attendees))
+    dates = remaining_dates(tables, context, booking, attendee) if series else [(meeting, attendee)]
+    if not dates:
+        return context.refuse(_check_not_over(context, booking) or "booking-not-found")
+    dates = [(date, invitee) for date, invitee in dates if invitee.status == "invited"]
+    if dates and not series and (fault := _check_not_over(context, booking)) is not None:
+        return context.refuse(fault)
+    for date, invitee in dates:
+        declined_booking = tables.bookings.by_id[date.booking_id]
+        context.record(AttendeeDeclined(declined_booking, invitee.user_id, invitee.number, context.now_ms))
+        declined = notices.notify(
+            tables, context, declined_booking, replace(invitee, status="declined"), "cancelled"
+        )
+        attendees = tuple(declined if other is invitee else other for other in date.attendees)
+        notices.store(tables, context, replace(date, attendees=attendees))
     return Outcome("ok", context.index, position, booking)
+
+
+def remaining_dates(
+    tables: Tables, context: ApplyContext, booking: Booking, attendee: Attendee
+) -> list[tuple[Meeting, Attendee]]:
+    """The meetings of the booking's series, or the booking's own, that are not over and list this person; each with their entry."""
+    series = tables.bookings.series_of(booking)
+    identity, dates = identity_of(attendee), []
+    for booking_id in (booking.id,) if series is None else series.booking_ids:
+        meeting = tables.meetings.by_booking.get(booking_id)
+        if meeting is not None and _check_not_over(context, tables.bookings.by_id[booking_id]) is None:
+            context.work += len(meeting.attendees)
+            if (entry := _listed(meeting).get(identity)) is not None:
+                dates.append((meeting, entry))
+    return dates
 
 
 def _check_not_over(context: ApplyContext, booking: Booking) -> Code | None:
@@ -215,18 +256,21 @@ def _check_invitees(
     context: ApplyContext,
     invitations: Invitations,
     organiser_id: str,
-    meeting: Meeting | None,
-    lists: int = 1,
+    meetings: Sequence[Meeting | None],
 ) -> Code | None:
-    """Why they cannot be put on so many lists. An erased, blocked or service account is refused as an unknown one is."""
+    """Why they cannot be put on these lists; None is a new one. An erased, blocked or service account is refused as an unknown one is."""
     invitees, accounts = invitations.invitees, tables.accounts
     if not are_valid(invitees) or len(invitations.network) > MAX_ID_CHARS:
         return "malformed"
     context.work += 10 * len(invitees)
-    known = _listed(meeting)
-    new = [each for each in invitees if identity_of(each) not in known]
+    added = Counter(dict.fromkeys(map(identity_of, invitees), len(meetings)))  # to how many lists
+    for meeting in filter(None, meetings):
+        added.subtract(added.keys() & _listed(meeting).keys())
+    context.work += sum(len(meeting.attendees) for meeting in filter(None, meetings[1:]))
     holder_id = organiser_id or GUEST
-    for user_id in filter(None, (each.user_id for each in new)):
+    for (user_id, _, _), lists in added.items():
+        if not user_id or not lists:
+            continue
         if user_id == organiser_id:
             return "malformed"
         account_status = accounts.statuses.get(user_id)
@@ -234,7 +278,7 @@ def _check_invitees(
             return "user-not-found"
         if not quotas.can_list_member(tables, holder_id, user_id, lists):
             return "too-many-meetings"
-    if new and not quotas.can_add_attendees(tables, holder_id, lists * len(new)):
+    if added.total() and not quotas.can_add_attendees(tables, holder_id, added.total()):
         return "too-many-meetings"
     return None
 

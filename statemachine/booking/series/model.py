@@ -58,6 +58,17 @@ class MoveSeries(Record, frozen=True, tag=41):
     moves: tuple[MoveBooking, ...]
 
 
+class ChangeSeries(Record, frozen=True, tag=314):
+    """Set the title, the attendees or both on every booking of a series that is not over; with `from_booking_id`, only on that one and
+    later ones. None leaves a field as it is.
+    """
+
+    series_id: str
+    from_booking_id: str
+    subject: str | None
+    invitations: Invitations | None
+
+
 class AnswerSeries(Record, frozen=True, tag=235):
     """Approve or decline all bookings of a series that wait for approval. For the staff of its space."""
 
@@ -75,4 +86,4 @@ class GiveUpDays(Record, frozen=True, tag=42):
     reason: str
 
 
-SeriesCommand = BookSeries | CancelSeries | MoveSeries | AnswerSeries | GiveUpDays
+SeriesCommand = BookSeries | CancelSeries | MoveSeries | ChangeSeries | AnswerSeries | GiveUpDays

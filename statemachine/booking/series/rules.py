@@ -35,6 +35,8 @@ from deskraft.statemachine.booking.bookings.placement import (
     end_of,
     validate_placement,
 )
+from deskraft.statemachine.booking.front_desk.model import WriteNote
+from deskraft.statemachine.booking.front_desk.rules import write_note
 from deskraft.statemachine.booking.moves import rules as moves
 from deskraft.statemachine.booking.offers import alternatives_to
 from deskraft.statemachine.booking.rooms import rules as rooms
@@ -42,6 +44,7 @@ from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
     CancelSeries,
+    ChangeSeries,
     GiveUpDays,
     MoveSeries,
     Series,
@@ -53,6 +56,7 @@ from deskraft.statemachine.limits import (
     MAX_CELL,
     MAX_GIVEN_UP,
     MAX_ID_CHARS,
+    MAX_INVITED_AT_ONCE,
     MAX_NOTE_CHARS,
     MAX_REASON_CHARS,
     MAX_SERIES_BOOKINGS,
@@ -196,6 +200,52 @@ def cancel_series(
     bookings = filter(None, map(tables.bookings.by_id.get, series.booking_ids))
     left = [each for each in bookings if each.status in LIVE and each.start_cell >= first_cell]
     return _given_up(tables, context, user_id, left, command.reason)
+
+
+@rule(ChangeSeries, bulk=True, attributed=False)
+def change_series(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: ChangeSeries
+) -> Outcome:
+    """Change all remaining bookings of a series, or none. Only the owner sets the title."""
+    user_id, invitations = envelope.scope, command.invitations
+    if len(command.subject or "") > MAX_NOTE_CHARS:
+        return context.refuse("malformed")
+    series = tables.bookings.series.get(command.series_id)
+    if series is None and tables.archive.mark.rows:
+        return context.refuse("not-live")
+    if series is None or not _may_manage(tables, user_id, series):
+        return context.refuse("series-not-found")
+    if command.subject is not None and user_id != series.user_id:
+        return context.refuse("forbidden")
+    if command.from_booking_id not in ("", *series.booking_ids):
+        return context.refuse("booking-not-found")
+    bookings = remaining_bookings(tables, series, command.from_booking_id, context.now_ms)
+    if not bookings:
+        return context.refuse("booking-completed")
+    if invitations is not None:
+        if len(bookings) * len(invitations.invitees) > MAX_INVITED_AT_ONCE:
+            return context.refuse("too-many-meetings")
+        if (refusal := rooms.refusal_of_lists(tables, context, bookings, invitations)) is not None:
+            return refusal
+    position = len(context.events)
+    for booking in bookings:
+        if command.subject is not None:
+            write_note(tables, context, envelope, WriteNote(booking.id, None, command.subject))
+        if invitations is not None:
+            rooms.replace_list(tables, context, tables.bookings.by_id[booking.id], invitations, user_id)
+    return Outcome("ok", context.index, position)
+
+
+def remaining_bookings(tables: Tables, series: Series, from_booking_id: str, now_ms: int) -> list[Booking]:
+    """The live bookings of a series that have not ended, and do not start before the one named."""
+    first = tables.bookings.by_id.get(from_booking_id)
+    return [
+        booking
+        for booking in filter(None, map(tables.bookings.by_id.get, series.booking_ids))
+        if booking.status in LIVE
+        and booking.end_cell * CELL_MS > now_ms
+        and (first is None or booking.start_cell >= first.start_cell)
+    ]
 
 
 def _may_manage(tables: Tables, user_id: str, series: Series) -> bool:

@@ -14,7 +14,7 @@ from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
-from deskraft.client.models import Attendee, Booking, Invitee, Person, Planned, RoomOffer, Wish
+from deskraft.client.models import Attendee, Booking, Invitee, Person, Planned, RoomOffer, Series, Wish
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -32,6 +32,9 @@ _members = click.option(
 )
 _guests = click.option(
     "--guest", "guests", multiple=True, metavar="NAME", help='A guest: "Vera" or "Vera <vera@example.org>".'
+)
+_removed = click.option(
+    "--remove", "removed", multiple=True, metavar="NAME", help="A name or address on the list, or a login."
 )
 _language = click.option(
     "--language",
@@ -169,9 +172,7 @@ async def _offer(
 @click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
 @_members
 @_guests
-@click.option(
-    "--remove", "removed", multiple=True, metavar="NAME", help="A name or address on the list, or a login."
-)
+@_removed
 @_language
 @context.writing
 def invite(
@@ -188,21 +189,81 @@ def invite(
         booking = await client.booking(booking_id)
         if not (logins or guests or removed):
             return booking
-        staying = list(booking.attendees)
-        for name in removed:
-            named = [each for each in staying if name in (each.name, each.email)]
-            if not named:
-                user_id = (await _member(client, name)).id
-                named = [each for each in staying if each.user_id == user_id]
-            if len(named) != 1:
-                raise click.UsageError(
-                    f"{name} is on the list more than once" if named else f"{name} is not on the list"
-                )
-            staying.remove(named[0])
-        invitees = dict.fromkeys((*map(_as_invitee, staying), *await _invitees(client, logins, guests)))
-        return await client.rooms.set_attendees(booking_id, list(invitees), language=language)
+        invitees = await _edited_list(client, booking, logins, guests, removed)
+        return await client.rooms.set_attendees(booking_id, invitees, language=language)
 
     _show("Meeting in", context.run(work, explain=hints.advise))
+
+
+@room.command()
+@click.argument("series_id", metavar="SERIES")
+@click.option("--title", metavar="TEXT", help="The new title.")
+@_members
+@_guests
+@_removed
+@click.option("--from", "from_id", metavar="BOOKING", type=completion.BOOKING, help="From this date on.")
+@_language
+@context.writing
+def change(
+    series_id: str,
+    title: str | None,
+    logins: tuple[str, ...],
+    guests: tuple[str, ...],
+    removed: tuple[str, ...],
+    from_id: str | None,
+    language: str,
+) -> None:
+    """Change the title or the attendees of a recurring meeting.
+
+    If you add or remove attendees, all remaining dates get the list of the first of them, with your changes.
+
+    \b
+    Example:
+      deskraft room change 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --title Planning --with carol
+    """
+    if title is None and not (logins or guests or removed):
+        raise click.UsageError("give --title, --with, --guest or --remove")
+
+    async def work(client: Client) -> Series:
+        invitees = None
+        if logins or guests or removed:
+            first = _next_date(await client.series(series_id), from_id)
+            invitees = await _edited_list(client, first, logins, guests, removed)
+        return await client.rooms.change_series(
+            series_id, subject=title, attendees=invitees, from_booking_id=from_id, language=language
+        )
+
+    series = context.run(work, explain=hints.advise)
+    _show("Changed the series from", _next_date(series, from_id), series)
+
+
+def _next_date(series: Series, from_id: str | None) -> Booking:
+    """The first date that is not over, and not before the one named."""
+    dates = sorted(series.items, key=lambda booking: booking.starts_at)
+    ids = [booking.id for booking in dates]
+    if from_id is not None and from_id not in ids:
+        raise click.UsageError(f"the series has no booking {from_id}")
+    for booking in dates[0 if from_id is None else ids.index(from_id) :]:
+        if booking.status in ("confirmed", "requested"):
+            return booking
+    raise click.ClickException("the series has no remaining dates")
+
+
+async def _edited_list(
+    client: Client, booking: Booking, logins: Sequence[str], guests: Sequence[str], removed: Sequence[str]
+) -> list[Invitee]:
+    staying = list(booking.attendees)
+    for name in removed:
+        named = [attendee for attendee in staying if name in (attendee.name, attendee.email)]
+        if not named:
+            user_id = (await _member(client, name)).id
+            named = [attendee for attendee in staying if attendee.user_id == user_id]
+        if len(named) != 1:
+            raise click.UsageError(
+                f"{name} is on the list more than once" if named else f"{name} is not on the list"
+            )
+        staying.remove(named[0])
+    return list(dict.fromkeys((*map(_as_invitee, staying), *await _invitees(client, logins, guests))))
 
 
 @room.command()
@@ -240,16 +301,19 @@ def invitations() -> None:
 
 @room.command()
 @click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@click.option("--series", is_flag=True, help="All remaining dates of a recurring meeting.")
 @context.writing
-def decline(booking_id: str) -> None:
+def decline(booking_id: str, series: bool) -> None:
     """Decline an invitation.
 
     \b
     Example:
       deskraft room decline 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    booking = context.run(lambda client: client.rooms.decline(booking_id), explain=hints.advise)
-    context.show(booking, f"Declined the meeting in {booking.seat_label}.")
+    booking = context.run(
+        lambda client: client.rooms.decline(booking_id, series=series), explain=hints.advise
+    )
+    context.show(booking, f"Declined {'all dates of ' if series else ''}the meeting in {booking.seat_label}.")
 
 
 @room.command()
@@ -324,7 +388,7 @@ def _as_invitee(attendee: Attendee) -> Invitee:
     )
 
 
-def _show(what: str, booking: Booking) -> None:
+def _show(what: str, booking: Booking, series: Series | None = None) -> None:
     table = render.table("Attendee", "Email", "Status")
     for each in booking.attendees:
         table.add_row(
@@ -332,7 +396,7 @@ def _show(what: str, booking: Booking) -> None:
             each.email or "",
             "not emailed: tell them yourself" if each.email_withheld else each.status,
         )
-    context.show(booking, _headline(what, booking), *([table] if booking.attendees else []))
+    context.show(series or booking, _headline(what, booking), *([table] if booking.attendees else []))
 
 
 def _show_series(planned: Planned) -> None:

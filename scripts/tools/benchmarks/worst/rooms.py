@@ -20,7 +20,7 @@ from deskraft.statemachine.booking.rooms.model import (
     Meeting,
     SetAttendees,
 )
-from deskraft.statemachine.booking.series.model import BookSeries
+from deskraft.statemachine.booking.series.model import BookSeries, ChangeSeries, Series
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
@@ -87,6 +87,27 @@ def _import(office: Office) -> Command:
 @command(SetAttendees, "replaces everybody")
 def _replace_all(office: Office) -> Command:
     return SetAttendees(_meetings(office, 1)[0], _guests(office, "new"))
+
+
+def _series(office: Office) -> Series:
+    """The longest series, with a full list on each date."""
+    ids = _meetings(office, office.size.request(limits.MAX_SERIES_BOOKINGS))
+    created_ms = office.state.bookings.by_id[ids[0]].created_at_ms
+    series = Series("meetings", REGULAR, "FREQ=DAILY", tuple(ids), created_ms, "1.0")
+    office.state.bookings.add_series(series)
+    return series
+
+
+@command(ChangeSeries, "replaces everybody", by=REGULAR)
+def _change_series(office: Office) -> Command:
+    series = _series(office)
+    invitees = _guests(office, "new").invitees[: limits.MAX_INVITED_AT_ONCE // len(series.booking_ids)]
+    return ChangeSeries(series.id, "", "Title", Invitations(invitees))
+
+
+@command(DeclineMeeting, "for a series", by=MEMBER)
+def _decline_series(office: Office) -> Command:
+    return DeclineMeeting(_series(office).booking_ids[0], series=True)
 
 
 @command(DeclineMeeting, by=MEMBER)
