@@ -24,6 +24,7 @@ from typing import get_args
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.sessions.model import SessionEnded, SessionOpened, SessionRotated
 from deskraft.statemachine.accounts.users.model import ERASED, AccountErased
@@ -47,16 +48,18 @@ BEGINNING: EventPosition = (0, 0)  # before every event: entries that change som
 class _Redactions:
     """What is withheld from the events up to some position."""
 
-    __slots__ = ("cutoffs", "users")
+    __slots__ = ("addresses", "cutoffs", "users")
 
     def __init__(self) -> None:
         self.users: OrderedDict[str, EventPosition] = OrderedDict()  # by position
+        self.addresses = False  # whether replaced email addresses are removed too
         self.cutoffs: dict[str, tuple[int, EventPosition]] = {}  # by space: a cell
 
     def copy(self) -> _Redactions:
         """One that later erasures leave as it is."""
         copy = _Redactions()
         copy.users, copy.cutoffs = self.users.copy(), self.cutoffs.copy()
+        copy.addresses = self.addresses
         return copy
 
     def drop_through(self, place: EventPosition) -> None:
@@ -72,7 +75,7 @@ class _Redactions:
         index, position, event = row
         for user_id in _USERS_OF[type(event)](event):
             if user_id in self.users and (index, position) <= self.users[user_id]:
-                event = _anonymous(event, user_id)
+                event = _anonymous(event, user_id, addresses=self.addresses)
         if self.cutoffs and (booking := getattr(event, "booking", None)) is not None:
             cell, through = self.cutoffs.get(booking.space_id, (0, BEGINNING))
             if booking.end_cell < cell and (index, position) <= through and booking.user_id != ERASED:
@@ -142,10 +145,11 @@ class EventLog:
         rows = self._rows
         return bisect_right(range(len(rows)), place, key=lambda at: rows.slice(at, 1)[0][:2])
 
-    def purge(self, user_id: str) -> None:
+    def purge(self, user_id: str, *, addresses: bool = False) -> None:
         """Remove a user from the events that are kept now."""
         self.erasures += 1
         if self.last is not None:
+            self._redactions.addresses = addresses
             self._redactions.users[user_id] = self.last
             self._redactions.users.move_to_end(user_id)
 
@@ -203,12 +207,14 @@ _USERS_OF: dict[type[Event], Callable[[Event], tuple[str, ...]]] = {
 }
 
 
-def without_user(event: Event, user_id: str) -> Event:
+def without_user(event: Event, user_id: str, *, addresses: bool = False) -> Event:
     """The same object when it does not name the user."""
-    return _anonymous(event, user_id) if user_id in _USERS_OF[type(event)](event) else event
+    return (
+        _anonymous(event, user_id, addresses=addresses) if user_id in _USERS_OF[type(event)](event) else event
+    )
 
 
-def _anonymous(event: Event, user_id: str) -> Event:
+def _anonymous(event: Event, user_id: str, *, addresses: bool = False) -> Event:
     """The event without the user, and without the reason that may name them."""
     changes: dict[str, object] = {}
     for name in _NAMING_USERS:
@@ -220,6 +226,8 @@ def _anonymous(event: Event, user_id: str) -> Event:
             changes[name] = replace(record, user_id=ERASED)
     if isinstance(event, BookingCancelled | BookingDeclined | BookingMoved):
         changes["reason"] = ""
+    if addresses and isinstance(event, AddressReplaced):
+        changes["address"] = ""
     return replace(event, **changes)
 
 

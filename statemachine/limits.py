@@ -118,6 +118,9 @@ EXPIRED_KEYS_PER_ENTRY = 3_000  # idempotency keys of each class; the rest are d
 EXPIRED_SESSIONS_PER_ENTRY = 1_000
 # Expired rows of each other table that one entry deletes, such as invitations, reset links and throttle keys.
 EXPIRED_ROWS_PER_ENTRY = 1_000
+ERASED_AUTHOR_ROWS_PER_ENTRY = (
+    500  # rows of histories, and of the ledger, that lose an erased author in one entry
+)
 ERASED_DEPUTIES_PER_ENTRY = 1_000  # lists of deputies from which one entry removes an erased user
 REPORTS_PER_ENTRY = 2_000  # subscribers to the monthly report; the leader sends another command for the rest
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body

@@ -11,6 +11,7 @@ from __future__ import annotations
 from deskraft.statemachine import deferred
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.sso_settings import rules as sso_settings
+from deskraft.statemachine.accounts.users import authorship
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import sweep
 from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION, allow_upkeep
@@ -51,9 +52,10 @@ def _clean_up(tables: Tables, context: ApplyContext) -> None:
             BOUNDED_VERSION <= tables.version < LAZY_EXPIRY_VERSION
             and tables.accounts.has_expired_access(tables.now_ms)
         )
-    if tables.accounts.erasing and steps.upkeep(ERASURE):
+    if tables.is_erasing and steps.upkeep(ERASURE):
         allow_upkeep(context, tables.version)
         users.erase_bookings(tables, context)
+        authorship.anonymise_next(tables)
     if (provider_id := tables.sso.removed) is not None and steps.upkeep(UNLINKING):
         allow_upkeep(context, tables.version)
         sso_settings.delete_links(tables, context, provider_id)
@@ -76,7 +78,7 @@ def due_ms(tables: Tables) -> int | None:
     """The earliest stamp at which an entry would have upkeep to do; None when none is pending."""
     suspended = tables.timers.suspended
     if (
-        (tables.accounts.erasing and ERASURE not in suspended)
+        (tables.is_erasing and ERASURE not in suspended)
         or (tables.sso.removed is not None and UNLINKING not in suspended)
         or (EXPIRY not in suspended and _has_expired_rows(tables))
     ):

@@ -7,6 +7,7 @@ from typing import Annotated
 
 from aiohttp import web
 from msgspec import Meta
+from msgspec.structs import replace
 
 from deskraft.api.auth.booking_lookup import visible_booking
 from deskraft.api.auth.handlers import error_of, execute_resolved, path_id, submit
@@ -19,6 +20,8 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody, Name, SlotCount
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response, raw_json_response
 from deskraft.api.core.views.serializers import booking_etag, etag, status_at
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.accounts.users.rules import is_erased
 from deskraft.statemachine.archive.results import too_late
 from deskraft.statemachine.booking.bookings.model import Booking, BookingChange, BookSeat
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking, at_its_time
@@ -164,6 +167,9 @@ def history_entry_view(history_entry: BookingChange, state: State) -> StepView:
     """One line of a booking's history."""
     space = state.spaces.by_id.get(history_entry.space_id)
     zone = zone_of(space.timezone if space else "UTC")
+    author = state.accounts.users.get(history_entry.by_user_id)
+    if author is not None and is_erased(author):  # an archived history cannot be rewritten
+        history_entry = replace(history_entry, by_user_id=ERASED, reason="")
     return StepView(
         kind=history_entry.kind,
         at=instant_of_ms(history_entry.at_ms, zone),

@@ -56,7 +56,7 @@ class ErasureTracker:
         return (
             first_ms is not None
             and core.now_ms() >= first_ms + PURGE_AFTER_MS
-            and not core.state.accounts.erasing
+            and not core.state.is_erasing
             and settled_ms(core.journal, core.state, core.applied_index) >= first_ms
         )
 

@@ -36,7 +36,7 @@ def sweep(tables: Tables, payload: bytes, commands: int) -> None:
     """Take the next step of a sweep that is due. It grows with the entry, so that it keeps up with any rate of bookings."""
     archive, bookings = tables.archive, tables.bookings
     before_ms = tables.now_ms - ARCHIVE_AFTER_MS
-    if tables.version < ARCHIVE_VERSION or tables.accounts.erasing:
+    if tables.version < ARCHIVE_VERSION or tables.is_erasing:
         return
     if not (archive.mark.sweep_at_ms or archive.mark.timed):
         oldest = next(iter(bookings.by_id.values()), None)

@@ -8,6 +8,7 @@ from typing import Any
 from deskraft.statemachine.archive.store import ArchivedCount, ArchivedUsage, Positions
 from deskraft.statemachine.cluster.lost_segments.model import LostRows
 from deskraft.statemachine.snapshot.frames import require
+from deskraft.statemachine.snapshot.personal_data import DERIVED, NOT_PERSONAL, Erasure, PersonalData
 from deskraft.statemachine.store.frozen_view import FrozenTable, joined, listed, pairs
 from deskraft.statemachine.store.pre_images import PreImages
 from deskraft.statemachine.store.tables import Tables
@@ -46,14 +47,24 @@ def _numbers(of: Callable[[Tables], dict[str, int]]) -> Entry:
     return tuple[str, int], lambda tables, _: pairs(of(tables)), lambda tables, row: of(tables).update([row])
 
 
-AFTER_SERIES: dict[str, Entry] = {
-    "archive_segments": (bytes, lambda tables, _: listed(tables.archive.starts), _load_start),
-    "archive_erased": (str, lambda tables, _: listed(tables.archive.erased), _load_erased),
-    "archive_cutoffs": _numbers(lambda tables: tables.archive.cutoffs),
-    "archive_usage": (ArchivedUsage, lambda tables, _: joined(tables.archive.frozen_usage()), _load_usage),
-    "archived_bookings": _counts(lambda tables: tables.booking_positions),
-    "archived_series": _counts(lambda tables: tables.series_positions),
-    "booking_positions": _numbers(lambda tables: tables.booking_positions.pinned),
-    "series_positions": _numbers(lambda tables: tables.series_positions.pinned),
-    "archive_lost": (LostRows, lambda tables, _: listed(tables.archive.lost.values()), _load_lost),
+_TOTALS = PersonalData("totals of archived bookings", Erasure.DELETED, DERIVED)
+AFTER_SERIES: dict[str, tuple[Entry, PersonalData | None]] = {
+    "archive_segments": ((bytes, lambda tables, _: listed(tables.archive.starts), _load_start), NOT_PERSONAL),
+    "archive_erased": (
+        (str, lambda tables, _: listed(tables.archive.erased), _load_erased),
+        PersonalData("erased users who had archived bookings, by id", Erasure.KEEPS_ID, DERIVED),
+    ),
+    "archive_cutoffs": (_numbers(lambda tables: tables.archive.cutoffs), NOT_PERSONAL),
+    "archive_usage": (
+        (ArchivedUsage, lambda tables, _: joined(tables.archive.frozen_usage()), _load_usage),
+        _TOTALS,
+    ),
+    "archived_bookings": (_counts(lambda tables: tables.booking_positions), _TOTALS),
+    "archived_series": (_counts(lambda tables: tables.series_positions), _TOTALS),
+    "booking_positions": (_numbers(lambda tables: tables.booking_positions.pinned), NOT_PERSONAL),
+    "series_positions": (_numbers(lambda tables: tables.series_positions.pinned), NOT_PERSONAL),
+    "archive_lost": (
+        (LostRows, lambda tables, _: listed(tables.archive.lost.values()), _load_lost),
+        NOT_PERSONAL,
+    ),
 }

@@ -46,6 +46,7 @@ from deskraft.statemachine.spaces.spaces.pending_store import PendingChangeStore
 from deskraft.statemachine.spaces.spaces.store import SpaceStore
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.steps import Steps
+from deskraft.statemachine.store.authors import AUTHOR_ERASURE_VERSION
 from deskraft.statemachine.store.discarded import Discarded
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.last_changes import LastChanges
@@ -151,8 +152,21 @@ class Tables:
 
     def erase_from_events(self, context: ApplyContext, user_id: str) -> None:
         """Take a user out of the events that are kept: in the feed, held back, as dead letters."""
-        self.feed.purge(user_id)
-        context.work += self.outbox.purge_user(user_id) // 2
+        addresses = self.version >= AUTHOR_ERASURE_VERSION
+        self.feed.purge(user_id, addresses=addresses)
+        context.work += self.outbox.purge_user(user_id, addresses=addresses) // 2
+
+    @property
+    def has_erased_authors(self) -> bool:
+        """Whether erased users are still to be removed from other people's histories or passes."""
+        return self.version >= AUTHOR_ERASURE_VERSION and bool(
+            self.bookings.authors.erased or self.passes.authors.erased
+        )
+
+    @property
+    def is_erasing(self) -> bool:
+        """Whether the next entries continue an erasure."""
+        return bool(self.accounts.erasing) or self.has_erased_authors
 
     def find_erasing(self) -> None:
         """Derive the erasures in progress from the erased users who still have bookings or are named as a deputy or attendee, in erasure order."""
@@ -161,6 +175,10 @@ class Tables:
         erased = [user for user_id in named if not (user := users[user_id]).login_key]
         for user in sorted(erased, key=lambda user: [int(part) for part in user.revision.split(".")]):
             self.accounts.erasing[user.id] = None
+        for index in (self.bookings.authors, self.passes.authors):
+            index.erased = {
+                user_id for user_id in index.keys if user_id in users and not users[user_id].login_key
+            }
 
     def is_expired(self, ends_ms: int) -> bool:
         """Whether a row with this end only awaits deletion, and so counts as absent. Before version 4 no rule meets such a row."""

@@ -71,6 +71,10 @@ def _struct(struct: type[Struct]) -> Iterator[str]:
         yield table(("Field", "Type", "Since", "Meaning"), rows)
 
 
+def _export(export: Any) -> str:
+    return f"`{export}`" if isinstance(export, str) else f"no: {export.reason}"
+
+
 def records() -> Iterator[str]:
     """records.md"""
     tables, since = find("TABLES"), find("SINCE")
@@ -95,6 +99,14 @@ def records() -> Iterator[str]:
         for name, spec in tables.items()
     ]
     yield table(("Table", "Row", "Since", "Notes"), rows)
+    yield "### Personal data"
+    yield "The other tables hold none. *Export* is the field of `GET /api/v1/me/export`."
+    personal = [
+        (f"`{name}`", data.holds, data.erasure.value, _export(data.export))
+        for name, spec in tables.items()
+        if (data := spec.personal)
+    ]
+    yield table(("Table", "Holds", "After erasure", "Export"), personal)
     for title, structs in sections.items():
         yield f"## {title}"
         for struct in sorted(structs, key=lambda struct: (struct.__name__, struct.__module__)):

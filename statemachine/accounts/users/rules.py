@@ -28,6 +28,7 @@ from deskraft.statemachine.accounts.revocation.model import REVOCATION_VERSION, 
 from deskraft.statemachine.accounts.sessions import rules as sessions_rules
 from deskraft.statemachine.accounts.sso.model import LinkedIdentity
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits
+from deskraft.statemachine.accounts.users import authorship
 from deskraft.statemachine.accounts.users.model import (
     ERASED,
     AccountErased,
@@ -407,12 +408,16 @@ def erase(
         role="user",
         created_at_ms=context.now_ms,
     )
+    tables.bookings.authors.mark_erased(user.id)
+    tables.passes.authors.mark_erased(user.id)
+    authorship.anonymise_pending_changes(tables)
     named = tables.bookings.by_user, tables.accounts.represents, tables.meetings.by_member
     if any(user.id in each for each in named):
         tables.accounts.erasing[user.id] = None
     position = context.record(AccountErased(user.id, context.now_ms))
     audit.record(tables, context.index, position, actor_id, what, user.id)
     erase_bookings(tables, context)
+    authorship.anonymise_next(tables)
     return Outcome("ok", context.index, position)
 
 

@@ -25,6 +25,7 @@ from deskraft.statemachine.limits import GUEST_KEPT_MS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.inventory.store import NeverBookedStore
 from deskraft.statemachine.spaces.spaces.model import seat_name
+from deskraft.statemachine.store.authors import AuthorIndex
 from deskraft.statemachine.store.interning import intern_number, intern_text
 from deskraft.statemachine.store.last_changes import LastChanges
 from deskraft.statemachine.store.paged_list import Pages, SplicedPages
@@ -70,6 +71,9 @@ class BookingStore:
         self.by_user: dict[str, list[str]] = {}  # oldest first
         # Oldest first; of those that were ever changed.
         self.steps_by_booking: dict[str, tuple[BookingChange, ...]] = {}
+        self.authors: AuthorIndex[str] = (
+            AuthorIndex()
+        )  # bookings whose history names a user besides the owner
         # By UTC day and user. A single id, the usual case, has no tuple around it.
         self.live_by_day: dict[int, dict[str, LiveOfDay | str]] = {}
         self.live_by_user: dict[str, LiveOfDay] = {}  # oldest first; those that are over may be left out
@@ -319,8 +323,7 @@ class BookingStore:
         self._replace(booking)
         if self.details.pop(booking.id, None) is not None:
             self._timers.cancel(GUEST_DUE + booking.id)
-        for history_entry in self.steps_by_booking.pop(booking.id, ()):
-            self.steps.purge(history_entry)
+        self._drop_history(booking.id)
 
     def remove(self, booking: Booking, at: int) -> None:
         """Drop an archived booking, found at that index in its user's list. The caller updates its cells and `ids`."""
@@ -343,8 +346,7 @@ class BookingStore:
                 del self.by_user[booking.user_id]
         del self.by_id[booking.id]
         self.details.pop(booking.id, None)
-        for history_entry in self.steps_by_booking.pop(booking.id, ()):
-            self.steps.purge(history_entry)
+        self._drop_history(booking.id)
 
     def details_of(self, booking: Booking) -> BookingDetails | None:
         """The details of a booking, archived or not."""
@@ -431,10 +433,31 @@ class BookingStore:
     def add_history_entry(self, history_entry: BookingChange) -> None:
         """Add a line to the history of a booking."""
         self.steps.append(history_entry)
+        if history_entry.by_user_id != self.by_id[history_entry.booking_id].user_id:
+            self.authors.add(history_entry.by_user_id, history_entry.booking_id)
         self.steps_by_booking[history_entry.booking_id] = (
             *self.steps_by_booking.get(history_entry.booking_id, ()),
             history_entry,
         )
+
+    def _drop_history(self, booking_id: str) -> tuple[BookingChange, ...]:
+        history = self.steps_by_booking.pop(booking_id, ())
+        for entry in history:
+            self.steps.purge(entry)
+            self.authors.discard(entry.by_user_id, booking_id)
+        return history
+
+    def anonymise_author(self, booking_id: str, user_id: str) -> int:
+        """Remove a user and their reasons from a booking's history. Returns its length."""
+        self._changes.note(self.by_id[booking_id].user_id)
+        history = self._drop_history(booking_id)
+        for entry in history:  # as copies, because `steps` skips the purged objects
+            self.add_history_entry(
+                replace(entry, by_user_id=ERASED, reason="")
+                if entry.by_user_id == user_id
+                else replace(entry)
+            )
+        return len(history)
 
     def add_series(self, series: Series) -> None:
         """Add a series. Its record never changes."""

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.passes.model import (
     NEVER_MS,
     UNITS,
@@ -17,6 +18,7 @@ from deskraft.statemachine.booking.passes.model import (
     Payment,
 )
 from deskraft.statemachine.limits import LEDGER_LINES_SHARE, MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
+from deskraft.statemachine.store.authors import AuthorIndex
 from deskraft.statemachine.store.timers import LOT_DUE, Timers
 
 DeskDay = tuple[str, str, int]  # a user, a space and a local date
@@ -37,6 +39,7 @@ class PassStore:
         self.paid_days: dict[DeskDay, dict[str, Paid]] = {}  # by booking
         # Numbers, oldest first. A user's include what they spent of their groups' passes; that is also listed under both ids.
         self.lines_of: dict[Holder, dict[int, None]] = {}
+        self.authors: AuthorIndex[int] = AuthorIndex()  # lines by who granted or corrected
 
     def put_account(self, account: PassAccount) -> None:
         """Add or replace an account, and set the timer of its next expiry."""
@@ -82,6 +85,7 @@ class PassStore:
         """Append to the ledger, and forget the oldest lines beyond its limits. `fair`: a user beyond their share loses their own."""
         self.ledger[line.number] = line
         self.count = max(self.count, line.number)
+        self.authors.add(line.by_user_id, line.number)
         holders = _holders_of(line)
         for holder in holders:
             self.lines_of.setdefault(holder, {})[line.number] = None
@@ -95,7 +99,14 @@ class PassStore:
     def _evict(self, full: Iterable[int], own: Collection[int]) -> None:
         self._drop_line(next(iter(own if len(own) > LEDGER_LINES_SHARE else full)))
 
+    def anonymise_author(self, number: int, user_id: str) -> int:
+        """Remove from a line who wrote it, and their reason. Returns 1, the number of rows."""
+        self.authors.discard(user_id, number)
+        self.ledger[number] = replace(self.ledger[number], by_user_id=ERASED, reason="")
+        return 1
+
     def _drop_line(self, number: int) -> None:
+        self.authors.discard(self.ledger[number].by_user_id, number)
         for holder in _holders_of(self.ledger.pop(number)):
             del self.lines_of[holder][number]
             if not self.lines_of[holder]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
+from deskraft.statemachine.accounts.users import authorship
 from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -31,6 +32,7 @@ def enter_next_version(tables: Tables, context: ApplyContext) -> int:
     """Move the state to the next version; the position of the change. An offline recovery may call it too."""
     tables.version += 1
     tables.note_unused_spaces()
+    authorship.complete_earlier_erasures(tables, context)
     return context.record(ActNoted("version-raised", context.now_ms))
 
 

@@ -56,7 +56,7 @@ class OutboxStore:
         self._meter.charge(1)
         del self.dead_letters[sink_id][place]
 
-    def purge_user(self, user_id: str) -> int:
+    def purge_user(self, user_id: str, *, addresses: bool) -> int:
         """Take a user out of what is still to be delivered, or was not. Returns how many rows it examined."""
         tables: list[dict[EventPosition, Any]] = [*self.held.values(), *self.dead_letters.values()]
         redacted: dict[int, Event] = {}  # by identity: sinks mostly hold the same events
@@ -65,7 +65,7 @@ class OutboxStore:
             for place, row in rows.items():
                 event = redacted.get(id(row.event))
                 if event is None:
-                    event = redacted[id(row.event)] = without_user(row.event, user_id)
+                    event = redacted[id(row.event)] = without_user(row.event, user_id, addresses=addresses)
                     originals.append(row.event)
                 if event is not row.event:
                     rows[place] = replace(row, event=event)

@@ -1,0 +1,38 @@
+"""An index of the rows that a user wrote on other people's data, so that erasure finds them without a scan."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Generic, TypeVar
+
+from deskraft.statemachine.accounts.users.model import ERASED
+
+Key = TypeVar("Key")
+
+AUTHOR_ERASURE_VERSION = 4  # the version since when erasure reaches these rows, and replaced email addresses
+
+
+@dataclass
+class AuthorIndex(Generic[Key]):
+    """Derived. `keys` are in the order of their table, and `erased` has the erased users who still have some."""
+
+    keys: dict[str, dict[Key, None]] = field(default_factory=dict)
+    erased: set[str] = field(default_factory=set)
+
+    def add(self, user_id: str, key: Key) -> None:
+        """Index a row, unless it has no author."""
+        if user_id and user_id != ERASED:
+            self.keys.setdefault(user_id, {})[key] = None
+
+    def discard(self, user_id: str, key: Key) -> None:
+        """Remove a row, if it is indexed."""
+        if (keys := self.keys.get(user_id)) is not None:
+            keys.pop(key, None)
+            if not keys:
+                del self.keys[user_id]
+                self.erased.discard(user_id)
+
+    def mark_erased(self, user_id: str) -> None:
+        """Queue a user's rows to be anonymised."""
+        if user_id in self.keys:
+            self.erased.add(user_id)
