@@ -49,6 +49,7 @@ Basket = bookings.BasketView
 Guest = bookings.GuestView
 Attendee = bookings.AttendeeView
 RoomOffer = bookings.RoomOfferView
+RoomOffers = bookings.RoomOffersView
 Person = bookings.PersonView
 Alternative = bookings.AlternativeView
 Step = bookings.StepView

@@ -17,8 +17,8 @@ from urllib.parse import quote
 import msgspec
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.models import Booking, BookingPage, Invitee, Person, Planned, RoomOffer, Series, Wish
-from deskraft.wire.bookings import PeopleView, RoomOffersView
+from deskraft.client.models import Booking, BookingPage, Invitee, Person, Planned, RoomOffer, RoomOffers, Series, Wish
+from deskraft.wire.bookings import PeopleView
 
 if TYPE_CHECKING:
     from deskraft.client._session import BaseClient
@@ -43,10 +43,26 @@ class Rooms:
         explain: bool = False,
     ) -> list[RoomOffer]:
         """Free rooms at a local time, the smallest first. With `explain`, raises Refused when a rule forbids them all."""
+        result = await self.offers(
+            date, clock, people=people, minutes=minutes, space_id=space_id, explain=explain
+        )
+        return result.items
+
+    async def offers(
+        self,
+        date: str,
+        clock: str,
+        *,
+        people: int = 1,
+        minutes: int = 60,
+        space_id: str | None = None,
+        explain: bool = False,
+    ) -> RoomOffers:
+        """Like `search`. If no room is free, `alternatives` of the result or of Refused has the nearest times."""
         query = {"date": date, "time": clock, "people": str(people), "minutes": str(minutes)}
         query |= {} if space_id is None else {"space_id": space_id}
         query |= {"explain": "true"} if explain else {}
-        return (await self._client.send("GET", "/api/v1/rooms", None, RoomOffersView, query=query)).items
+        return await self._client.send("GET", "/api/v1/rooms", None, RoomOffers, query=query)
 
     async def book(
         self,
@@ -137,6 +153,7 @@ class BlockingRooms(Blocking):
     """The same calls, without an event loop: each waits for its answer. See `Rooms`."""
 
     search = call(Rooms.search)
+    offers = call(Rooms.offers)
     book = call(Rooms.book)
     book_series = call(Rooms.book_series)
     set_attendees = call(Rooms.set_attendees)

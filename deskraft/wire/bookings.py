@@ -85,6 +85,9 @@ class RoomOffersView(Struct, frozen=True):
     """The smallest rooms first."""
 
     items: list[RoomOfferView]
+    alternatives: Annotated[
+        list[RoomOfferView], Meta(description="If no room is free: the nearest times at which one is.")
+    ] = []
 
 
 class BookingView(Struct, frozen=True):

@@ -10,6 +10,7 @@ from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookable import FOR_WHAT, check_room, purpose_of
 from deskraft.api.booking.moves import MOVE_PROBLEMS
+from deskraft.api.booking.rooms.nearest import SpaceSearch, nearest_times
 from deskraft.api.booking.suggestions import TIME
 from deskraft.api.core.local_time import cell_of_local, instant_of_cell, zone_of
 from deskraft.api.core.problems import ApiError, parameter_error
@@ -25,7 +26,7 @@ from deskraft.statemachine.limits import MAX_ROOM_CAPACITY
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, Space
 from deskraft.statemachine.state import State
-from deskraft.wire.bookings import RoomOffersView, RoomOfferView
+from deskraft.wire.bookings import AlternativeView, RoomOffersView, RoomOfferView
 
 MAX_OFFERED = 20
 MAX_EXAMINED = 2_000  # rooms, of all spaces together
@@ -68,7 +69,10 @@ MINUTES = _number("minutes", "How long; rounded up to whole slots.", 24 * 60, US
     problems=("invalid-body", "forbidden", *MOVE_PROBLEMS),
 )
 async def search(context: RequestContext, _: None) -> web.Response:
-    """At most 20 rooms that the caller may book, the smallest first. An offer reserves nothing."""
+    """At most 20 rooms that the caller may book, the smallest first. An offer reserves nothing.
+
+    If there is none, `alternatives` has up to three of the nearest times on that day or in the week after it. So has the error of `explain`.
+    """
     identity = context.identity_if_given()
     state = await context.read_state()
     reader_id = context.user_of(state, identity).id if identity else ""
@@ -79,6 +83,7 @@ async def search(context: RequestContext, _: None) -> web.Response:
     offers: list[RoomOfferView] = []
     refusals: list[ApiError] = []
     violations: list[Violation] = []
+    searches: dict[str, SpaceSearch] = {}
     async for room in paced(_large_enough(state, space_id, query.get("people", 1)), ROOMS_A_TURN):
         space = state.spaces.by_id.get(room.space_id)  # it may have changed meanwhile
         if space is None or room.seat_id not in state.spaces.labels_of(space):
@@ -98,16 +103,30 @@ async def search(context: RequestContext, _: None) -> web.Response:
         violation = check_room(state, space, room.seat_id, start_cell, slots, purpose, now_ms)
         if violation is not None:
             violations.append(violation)
+            searches.setdefault(space.id, SpaceSearch(space, purpose, slots, [])).rooms.append(room)
             continue
         offers.append(_offer(space, room, start_cell, slots))
         if len(offers) == MAX_OFFERED:
             break
-    if refusals and not offers and not violations:
+    if offers:
+        return json_response(RoomOffersView(offers), context.index)
+    if refusals and not violations:
         raise refusals[0]
+    nearest = await nearest_times(state, list(searches.values()), query["date"], query["time"], now_ms)
+    alternatives = [
+        _offer(candidate.search.space, room, candidate.start_cell, candidate.search.slots)
+        for candidate, room in nearest
+    ]
     reasons = [each for each in violations if each[0] != "seat-taken"]
-    if reasons and not offers and query.get("explain"):
-        raise error_of(context, Outcome(reasons[0][0], context.index, 0, reasons[0][1]))
-    return json_response(RoomOffersView(offers), context.index)
+    if reasons and query.get("explain"):
+        error = error_of(context, Outcome(reasons[0][0], context.index, 0, reasons[0][1]))
+        places = [
+            AlternativeView(offer.space_id, offer.seat_id, offer.starts_at, offer.ends_at)
+            for offer in alternatives
+        ]
+        error.extra_fields = {**(error.extra_fields or {}), "alternatives": places}
+        raise error
+    return json_response(RoomOffersView([], alternatives), context.index)
 
 
 def _large_enough(state: State, space_id: str | None, people: int) -> list[SeatDetails]:

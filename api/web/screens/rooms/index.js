@@ -1,26 +1,31 @@
-// Rooms: find a free one for a number of people at a time, and book it with a title and attendees.
+// Rooms: the day of a space's rooms as a timeline, and a search for a free one. Events keep both current.
 
 import { apiRequest } from "../../lib/api.js";
+import { pageHead, placeholder, trouble } from "../../lib/components.js";
+import { DatePicker } from "../../lib/date_picker.js";
+import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
+import { follow, followOwn, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
-import { go, hash } from "../../lib/route.js";
-import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
-import { clock, dayName, daysAfter, durationName, hoursName, localText, today } from "../../lib/time.js";
+import { hash, note } from "../../lib/route.js";
+import { spaces } from "../../lib/spaces.js";
+import { dateOf, dayName, daysAfter, foreignZone, localText, today } from "../../lib/time.js";
 import { empty, toast } from "../../lib/ui.js";
-import { button, choice, field, fill, form, load } from "../admin/forms.js";
-import { hoursOn } from "../book/day.js";
-import { featuresOf } from "../book/labels.js";
-import { costLine } from "../passes/cost.js";
-import { attendeeField, roomOf, titleField, warnOfWithheld } from "./attendees.js";
+import { button, choice, fill, load } from "../admin/forms.js";
+import { Day, hoursOn, placesOf } from "../book/day.js";
+import { loadMine } from "../mine/data.js";
+import { bookingRow } from "../mine/rows.js";
+import { bookRoom } from "./booking.js";
+import { RoomSearch } from "./search.js";
+import { Timeline } from "./timeline.js";
 
 const HAS_ROOMS = "rooms"; // in this browser, so that the header knows before the spaces are read
-const USUAL_MINUTES = 60;
-const WEEKS = [4, 8, 12]; // of a weekly meeting
-const DAY_MINUTES = 24 * 60;
 const DAYS_SEARCHED = 14; // for the first one that is open
+const DEBOUNCE_MS = 200;
+const TICK_MS = 30_000; // moves the line for now
 
-const withRooms = async () =>
-  (await spaces()).filter((each) => each.seats.some((seat) => seat.kind === "room"));
+const isRoom = (seat) => seat.kind === "room";
+const withRooms = async () => (await spaces()).filter((space) => space.seats.some(isRoom));
 const noteRooms = () =>
   withRooms().then(
     (found) => (found.length ? localStorage.setItem(HAS_ROOMS, "yes") : localStorage.removeItem(HAS_ROOMS)),
@@ -28,171 +33,173 @@ const noteRooms = () =>
   );
 noteRooms();
 
-const minutesOf = (text) => 60 * Number(text.slice(0, 2)) + Number(text.slice(3));
-const clockOf = (minutes) =>
-  [Math.floor(minutes / 60), minutes % 60].map((each) => String(each).padStart(2, "0")).join(":");
-
-/** The slots of a date that have not begun, as minutes after midnight, and when it closes. */
-function startsOn(space, date) {
-  const hours = date && hoursOn(space, date);
-  if (!hours) return { starts: [], closes: 0 };
-  const [now, closes] = [localText(Date.now(), space.timezone), minutesOf(hours.closes)];
-  const starts = [];
-  for (let at = minutesOf(hours.opens); at + space.slot_minutes <= closes; at += space.slot_minutes)
-    if (`${date}T${clockOf(at)}` > now) starts.push(at);
-  return { starts, closes };
-}
-
+/** The first date from today on that has opening hours left. */
 function firstDate(space) {
-  const dates = Array.from({ length: DAYS_SEARCHED }, (_, days) => daysAfter(today(space.timezone), days));
-  return dates.find((each) => startsOn(space, each).starts.length) ?? dates[0];
+  const now = localText(Date.now(), space.timezone);
+  const dates = Array.from({ length: DAYS_SEARCHED }, (_, days) => daysAfter(dateOf(now), days));
+  return dates.find((date) => hoursOn(space, date) && `${date}T${hoursOn(space, date).closes}` > now) ?? dates[0];
 }
 
-function reportSeries({ items }) {
-  const booked = items.map((each) => each.booking).filter(Boolean);
-  const days = items.filter((each) => !each.booking).map((each) => dayName(each.starts_at, "weekday"));
-  const values = { booked: booked.length, all: items.length, days: days.join("; ") };
-  toast(
-    translate(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
-    days.length ? { kind: "bad" } : {},
-  );
-  warnOfWithheld({ attendees: booked.flatMap((each) => each.attendees) });
-}
+class RoomsScreen {
+  /** @type {any} The user's bookings, as `loadMine` gives them; null when they have to be read. */
+  mine = null;
+  /** @type {any} */
+  day = null;
+  turn = 0;
+  timer = 0;
 
-async function book(offer) {
-  const [title, people] = [titleField(), attendeeField(offer.capacity)];
-  const { space_id, seat_id, starts_at, slots } = offer;
-  const cost = costLine(space_id);
-  const weeks = choice(
-    [
-      ["", translate("rooms.once")],
-      ...WEEKS.map((count) => [String(count), translate("rooms.weekly", { weeks: count })]),
-    ],
-    "",
-    { name: "weeks" },
-  );
-  const updateCost = () => cost?.update({ seat_id, starts_at, slots }, Boolean(weeks.value));
-  weeks.addEventListener("change", updateCost);
-  updateCost();
-  const made = await form({
-    title: placeName(offer),
-    content: [title.node, people.node, field(translate("book.repeat"), weeks), cost?.node],
-    send: translate("book.confirm"),
-    work: async () => {
-      const body = { space_id, seat_id, starts_at, slots, subject: title.read(), ...people.read() };
-      if (!weeks.value) return (await apiRequest("POST", "/api/v1/bookings", { body })).body;
-      const series = { ...body, rrule: `FREQ=WEEKLY;COUNT=${weeks.value}`, mode: "free" };
-      return (await apiRequest("POST", "/api/v1/series", { body: series })).body;
-    },
-  });
-  if (!made) return false;
-  if (made.items) reportSeries(made);
-  else {
-    toast(translate(made.status === "requested" ? "book.asked" : "book.done", { what: placeName(made) }));
-    warnOfWithheld(made);
-  }
-  go("mine");
-  return true;
-}
-
-function offerRow(offer, again) {
-  const [space, room] = [spaceOf(offer.space_id), roomOf(offer)];
-  const week = hash("week", {
-    space: offer.space_id,
-    seat: offer.seat_id,
-    date: offer.starts_at.slice(0, 10),
-  });
-  return el(
-    "li",
-    { data: { room: offer.seat_id, state: "free" } },
-    el(
-      "div",
-      { class: "what" },
-      el("strong", { text: offer.label }),
-      el("span", { text: hoursName(offer.starts_at, offer.ends_at) }),
-      room && el("span", { class: "quiet", text: featuresOf(space, room) }),
-    ),
-    el(
-      "div",
-      { class: "acts" },
-      el("a", { class: "button quiet", href: week, text: translate("book.week") }),
-      button(translate("book.confirm"), async () => (await book(offer)) || again(), "main", {
-        "aria-label": `${translate("book.confirm")}: ${offer.label}, ${clock(offer.starts_at)}`,
-      }),
-    ),
-  );
-}
-
-/** Refill a list, keeping what is chosen if it is still there. */
-function refill(select, options, otherwise) {
-  const chosen = options.some(([value]) => value === select.value) ? select.value : otherwise;
-  fill(
-    select,
-    options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
-  );
-}
-
-function searchForm(known, wanted) {
-  const space = choice(
-    known.map((each) => [each.id, each.name]),
-    wanted,
-    { name: "space" },
-  );
-  const current = () => known.find((each) => each.id === space.value);
-  const date = el("input", { type: "date", name: "date", required: true, value: firstDate(current()) });
-  const [time, minutes] = [choice([], "", { name: "time" }), choice([], "", { name: "minutes" })];
-  const people = el("input", { type: "number", name: "people", min: 1, max: 1000, value: 2, required: true });
-  const results = el("div", { class: "rooms-results", tabindex: -1, "aria-live": "polite" });
-  let turn = 0;
-
-  function fit() {
-    const { slot_minutes: slot, timezone } = current();
-    const { starts, closes } = startsOn(current(), date.value);
-    date.min = today(timezone);
-    refill(
-      time,
-      starts.map((each) => [clockOf(each), clockOf(each)]),
+  constructor(choices, parameters) {
+    const spaceId = parameters.space || localStorage.getItem("book.space");
+    this.space = choices.find(({ id }) => id === spaceId) ?? choices[0];
+    const isDate = /^\d{4}-\d\d-\d\d$/.test(parameters.date) && parameters.date >= today(this.space.timezone);
+    this.date = isDate ? parameters.date : firstDate(this.space);
+    this.picker = new DatePicker((date) => this.visit(date));
+    this.timeline = new Timeline(
+      (row, first, last) => this.book(row, first, last),
+      (meeting) => this.openMeeting(meeting),
     );
-    const most = starts.length ? Math.floor(Math.min(DAY_MINUTES, closes - minutesOf(time.value)) / slot) : 0;
-    const lengths = Array.from({ length: most }, (_, number) => (number + 1) * slot);
-    refill(
-      minutes,
-      lengths.map((each) => [String(each), durationName(each)]),
-      String(USUAL_MINUTES),
+    this.search = new RoomSearch((offer) => this.bookOffer(offer));
+    this.body = el("div", {}, placeholder(3));
+    this.zone = el("span");
+    this.hint = el(
+      "p",
+      { class: "quiet" },
+      el("span", { class: "fine", text: translate("rooms.hintMouse") }),
+      el("span", { class: "coarse", text: translate("rooms.hintTouch") }),
+      this.zone,
     );
-  }
-
-  const search = () =>
-    load(results, async () => {
-      turn += 1;
-      const own = turn;
-      fit();
-      if (!people.validity.valid) return fill(results, empty(translate("rooms.howMany")));
-      if (!time.value) return fill(results, empty(translate("rooms.closed")));
-      const asked = new URLSearchParams({
-        space_id: space.value,
-        date: date.value,
-        time: time.value,
-        minutes: minutes.value,
-        people: people.value,
-        explain: "true",
-      });
-      const { items } = (await apiRequest("GET", `/api/v1/rooms?${asked}`)).body;
-      if (own !== turn) return null;
-      const rows = items.map((each) => offerRow(each, search));
-      return fill(results, rows.length ? el("ul", { class: "items" }, rows) : empty(translate("rooms.none")));
+    const select = choice(
+      choices.map(({ id, name }) => [id, name]),
+      this.space.id,
+      { name: "space", "aria-label": translate("rooms.space") },
+    );
+    select.addEventListener("change", () => {
+      this.space = choices.find(({ id }) => id === select.value);
+      this.visit(this.date > firstDate(this.space) ? this.date : firstDate(this.space));
     });
+    const now = button(translate("rooms.freeNow"), () => this.showNow(), "main", { data: { act: "now" } });
+    this.nodes = [
+      pageHead(translate("rooms.nav"), choices.length > 1 && select, now),
+      this.picker.node,
+      this.body,
+      this.search.node,
+    ];
+  }
 
-  const fields = el(
-    "div",
-    { class: "rooms-search", on: { change: search } },
-    known.length > 1 && field(translate("rooms.space"), space),
-    field(translate("rooms.date"), date),
-    field(translate("rooms.start"), time),
-    field(translate("rooms.length"), minutes),
-    field(translate("rooms.people"), people),
-  );
-  return { nodes: [fields, results], search };
+  /** Follow events and the clock. Returns the function that stops it. */
+  start() {
+    const reloadOwn = () => {
+      this.mine = null;
+      this.reloadSoon();
+    };
+    const tick = setInterval(() => {
+      this.timeline.drawNow();
+      const { slots = [], running, ahead } = this.day ?? {};
+      if ((slots[running]?.to ?? slots[ahead]?.from) <= Date.now()) this.reloadSoon();
+    }, TICK_MS);
+    const stops = [
+      follow(["deskraft.booking", "deskraft.seat", "deskraft.space"], (event) => {
+        const places = placesOf(event, "");
+        const isShown = (place) => place.space_id === this.space.id && this.day?.rowOf.has(place.seat_id);
+        if (places.length ? places.some(isShown) : !event.type.startsWith("deskraft.booking")) this.reloadSoon();
+      }),
+      followOwn(["deskraft.booking", "deskraft.meeting"], reloadOwn),
+      onReset(reloadOwn),
+    ];
+    return () => {
+      this.turn = Number.NaN; // no response matches any more
+      clearInterval(tick);
+      clearTimeout(this.timer);
+      for (const stop of stops) stop();
+    };
+  }
+
+  reloadSoon() {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.read(), DEBOUNCE_MS);
+  }
+
+  visit(date, now = false) {
+    this.date = date;
+    note("rooms", { space: this.space.id, date });
+    const first = today(this.space.timezone);
+    this.picker.draw({ value: date, today: first, min: first, isOpen: (day) => Boolean(hoursOn(this.space, day)) });
+    return this.read(now);
+  }
+
+  async showNow() {
+    await this.visit(today(this.space.timezone), true);
+    this.search.node.scrollIntoView({ block: "nearest" });
+    this.search.results.focus({ preventScroll: true });
+  }
+
+  async read(now = false) {
+    this.turn += 1;
+    const { turn, date } = this;
+    this.body.setAttribute("aria-busy", "true");
+    try {
+      const path = `/api/v1/spaces/${encodeURIComponent(this.space.id)}/availability?date=${date}`;
+      this.mine ??= loadMine();
+      const [{ body, index }, mine, all] = await Promise.all([apiRequest("GET", path), this.mine, spaces()]);
+      if (turn !== this.turn) return;
+      this.space = all.find(({ id }) => id === this.space.id) ?? this.space;
+      const rooms = new Set(this.space.seats.filter(isRoom).map(({ id }) => id));
+      this.day = new Day(this.space, { ...body, seats: body.seats.filter(({ id }) => rooms.has(id)) }, index);
+      if (body.running) this.day.openRunningSlot(body.running, []);
+      this.draw(mine.bookings.filter((booking) => booking.space_id === this.space.id));
+      await this.search.show(this.day, now);
+    } catch (problem) {
+      this.mine = null;
+      if (turn === this.turn)
+        fill(
+          this.body,
+          trouble(problem, () => this.read()),
+        );
+    } finally {
+      if (turn === this.turn) this.body.removeAttribute("aria-busy");
+    }
+  }
+
+  draw(meetings) {
+    const { day, timeline } = this;
+    if (!day.slots.length || !day.rows.length) {
+      fill(this.body, empty(translate(day.rows.length ? "book.shut" : "rooms.noRooms")));
+      return;
+    }
+    if (!timeline.node.isConnected) fill(this.body, timeline.node, this.hint);
+    const zone = foreignZone(this.space.timezone, day.slots[0].starts_at);
+    this.zone.textContent = zone && ` ${translate("book.zone", { zone })}`;
+    timeline.draw(day, meetings);
+  }
+
+  async book(row, first, last) {
+    await bookRoom(this.day, row, first, last);
+    this.mine = null;
+    await this.read();
+  }
+
+  async bookOffer(offer) {
+    if (dateOf(offer.starts_at) !== this.day.date) await this.visit(dateOf(offer.starts_at));
+    const cells = this.day.cells(offer);
+    if (cells) await this.book(cells.row, cells.first, cells.last);
+    else toast(translate("rooms.taken"), { kind: "bad" });
+  }
+
+  /** The meeting's row of My bookings, with its actions, in a dialog. */
+  async openMeeting(meeting) {
+    const data = await (this.mine ?? loadMine());
+    const reload = () => {
+      box.close();
+      this.mine = null;
+      return this.read();
+    };
+    const row = bookingRow({ data, reload, seen: new Map(), here: new Set() }, meeting);
+    const box = dialog({
+      title: dayName(meeting.starts_at, "long"),
+      content: el("div", { class: "rooms-meeting" }, el("ul", { class: "items" }, row)),
+    });
+    await new Promise((resolve) => box.addEventListener("close", resolve));
+  }
 }
 
 export default {
@@ -204,14 +211,21 @@ export default {
     return !localStorage.getItem(HAS_ROOMS);
   },
   async show(container, parameters) {
-    const body = el("div");
-    container.append(el("header", { class: "view-head" }, el("h1", { text: translate("rooms.nav") })), body);
+    const body = el("div", { class: "rooms" });
+    container.append(body);
+    let stop = () => {};
     await load(body, async () => {
-      const known = await withRooms();
-      if (!known.length) return fill(body, empty(translate("rooms.noRooms")));
-      const { nodes, search } = searchForm(known, parameters.space || localStorage.getItem("book.space"));
-      fill(body, nodes);
-      return search();
+      const choices = await withRooms();
+      if (!choices.length) {
+        const desks = el("a", { class: "button main", href: hash("book"), text: translate("mine.book") });
+        fill(body, pageHead(translate("rooms.nav")), empty(translate("rooms.noRooms"), desks));
+        return;
+      }
+      const screen = new RoomsScreen(choices, parameters);
+      fill(body, screen.nodes);
+      stop = screen.start();
+      await screen.visit(screen.date);
     });
+    return () => stop();
   },
 };

@@ -10,11 +10,12 @@ from zoneinfo import ZoneInfo
 
 import click
 
-from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli import completion, context, hints, render, terminal
 from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
-from deskraft.client.models import Attendee, Booking, Invitee, Person, Planned, RoomOffer, Series, Wish
+from deskraft.client.errors import Refused
+from deskraft.client.models import Alternative, Attendee, Booking, Invitee, Person, Planned, RoomOffer, Series, Wish
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -67,24 +68,44 @@ def room() -> None:
 @_space
 @context.everywhere
 def find(date: str, time: str, people: int, minutes: int, space_id: str | None) -> None:
-    """Show the free rooms, the smallest first.
+    """Show the free rooms, the smallest first, or else the nearest free times.
 
     \b
     Example:
       deskraft room find 2026-12-01 14:00 --people 6 --minutes 90
     """
-    offers = context.run(
-        lambda client: client.rooms.search(
+    result = context.run(
+        lambda client: client.rooms.offers(
             date, time, people=people, minutes=minutes, space_id=space_id, explain=True
         ),
-        explain=hints.advise,
+        explain=_advise_times,
     )
     table = render.table("Room", "Space", "People", "When")
-    for each in offers:
+    for each in result.items or result.alternatives:
         table.add_row(
             each.label, each.space_id, str(each.capacity), render.span(each.starts_at, each.ends_at, None)
         )
-    context.show({"items": offers}, table if offers else "No such room is free then.")
+    if result.items:
+        context.show(result, table)
+    elif result.alternatives:
+        context.show(result, "No such room is free then. The nearest times:", table)
+    else:
+        context.show(result, "No such room is free then, or in the week after.")
+
+
+def _advise_times(refused: Refused) -> None:
+    if refused.alternatives:
+        terminal.echo(_nearest_times(refused.alternatives), err=True)
+    else:
+        hints.advise(refused)
+
+
+def _nearest_times(places: Sequence[Alternative | RoomOffer]) -> str:
+    lines = [
+        f"  {place.seat_id} in {place.space_id}: {render.span(place.starts_at, place.ends_at, None)}"
+        for place in places
+    ]
+    return "\n".join(["The nearest times:", *lines])
 
 
 @room.command()
@@ -133,7 +154,7 @@ def book(
         place = offer.space_id, offer.seat_id, offer.starts_at, offer.slots
         return await client.rooms.book(*place, subject=title, attendees=invitees, language=language)
 
-    made = context.run(work, explain=hints.advise)
+    made = context.run(work, explain=_advise_times if seat_id is None else hints.advise)
     if isinstance(made, Booking):
         _show("Booked", made)
     else:
@@ -145,12 +166,13 @@ async def _offer(
 ) -> RoomOffer:
     """The smallest free room, or the named one: if that cannot be had, booking it says why."""
     if seat_id is None:
-        offers = await client.rooms.search(
+        result = await client.rooms.offers(
             date, time, people=people, minutes=minutes, space_id=space_id, explain=True
         )
-        if not offers:
-            raise click.ClickException(f"no room for {people} is free then")
-        return offers[0]
+        if not result.items:
+            nearest = f". {_nearest_times(result.alternatives)}" if result.alternatives else ""
+            raise click.ClickException(f"no room for {people} is free then{nearest}")
+        return result.items[0]
     spaces = [each for each in await client.spaces() if space_id in (None, each.id)]
     named = [(each, seat) for each in spaces for seat in each.seats if seat.id == seat_id and seat.capacity]
     if len(named) != 1:

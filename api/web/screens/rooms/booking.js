@@ -1,0 +1,106 @@
+// The dialog that books a room: its time, title, attendees and weekly repeat.
+
+import { apiRequest } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { placeName } from "../../lib/spaces.js";
+import { dayName, durationName, hoursName } from "../../lib/time.js";
+import { toast } from "../../lib/ui.js";
+import { choice, field, fill, form } from "../admin/forms.js";
+import { reasonOf } from "../book/labels.js";
+import { costLine } from "../passes/cost.js";
+import { attendeeField, titleField, warnOfWithheld } from "./attendees.js";
+
+const WEEKS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 16, 20, 26, 52];
+
+/** Replace the options of a list. It keeps its value if that is still there, or else takes `fallback`. */
+export function refill(select, options, fallback) {
+  const chosen = options.some(([value]) => value === select.value) ? select.value : fallback;
+  fill(
+    select,
+    options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
+  );
+}
+
+/** The start and the end, within the free time of one room. `read()` gives the place. */
+function timeFields(day, row, first, last) {
+  const starts = day.slots.flatMap((slot, column) =>
+    column === first || day.state(row, column) === "free" ? [[String(column), slot.name]] : [],
+  );
+  const start = choice(starts, String(first), { name: "start" });
+  const end = choice([], "", { name: "slots" });
+  const offerEnds = () => {
+    const from = Number(start.value);
+    const ends = [];
+    for (let to = from; to === from || (day.slots[to] && day.over(row, from, to) === "free"); to += 1) {
+      const [, time] = hoursName(day.slots[from].starts_at, day.slots[to].ends_at).split("–");
+      const slots = to - from + 1;
+      ends.push([String(slots), `${time} (${durationName(slots * day.space.slot_minutes)})`]);
+    }
+    refill(end, ends, String(Math.min(Number(end.value) || last - first + 1, ends.length)));
+  };
+  start.addEventListener("change", offerEnds);
+  offerEnds();
+  return {
+    node: el(
+      "div",
+      { class: "rooms-search" },
+      field(translate("rooms.start"), start),
+      field(translate("rooms.end"), end),
+    ),
+    read: () => day.place(row, Number(start.value), Number(start.value) + Number(end.value) - 1),
+  };
+}
+
+function reportSeries({ items }) {
+  const booked = items.map((item) => item.booking).filter(Boolean);
+  const days = items.filter((item) => !item.booking).map((item) => dayName(item.starts_at, "weekday"));
+  const values = { booked: booked.length, all: items.length, days: days.join("; ") };
+  toast(
+    translate(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
+    days.length ? { kind: "bad" } : {},
+  );
+  warnOfWithheld({ attendees: booked.flatMap((booking) => booking.attendees) });
+}
+
+/** Offer to book some slots in a row of a `Day`. Resolves when the dialog has closed. */
+export async function bookRoom(day, row, first, last) {
+  const { seat } = day.rows[row];
+  const refusal = day.refusal(first, last, row);
+  if (refusal) toast(reasonOf(refusal), { kind: "bad" }); // the dialog offers what the limits allow
+  const [time, title, people] = [timeFields(day, row, first, last), titleField(), attendeeField(seat.capacity)];
+  const cost = costLine(day.space.id);
+  const weeks = choice(
+    [
+      ["", translate("rooms.once")],
+      ...WEEKS.map((count) => [String(count), translate("rooms.weekly", { weeks: count })]),
+    ],
+    "",
+    { name: "weeks" },
+  );
+  const update = () => {
+    const { seat_id, starts_at, slots, here } = time.read();
+    weeks.disabled = here; // a series cannot begin in the running slot
+    if (here) weeks.value = "";
+    cost?.update({ seat_id, starts_at, slots }, Boolean(weeks.value));
+  };
+  for (const node of [weeks, time.node]) node.addEventListener("change", update);
+  update();
+  const result = await form({
+    title: `${seat.label}, ${dayName(day.slots[first].starts_at, "weekday")}`,
+    content: [time.node, title.node, people.node, field(translate("book.repeat"), weeks), cost?.node],
+    send: translate("book.confirm"),
+    work: async () => {
+      const { space_id, seat_id, starts_at, slots, here } = time.read();
+      const body = { space_id, seat_id, starts_at, slots, subject: title.read(), ...people.read() };
+      if (!weeks.value) return (await apiRequest("POST", "/api/v1/bookings", { body: { ...body, here } })).body;
+      const series = { ...body, rrule: `FREQ=WEEKLY;COUNT=${weeks.value}`, mode: "free" };
+      return (await apiRequest("POST", "/api/v1/series", { body: series })).body;
+    },
+  });
+  if (result?.items) reportSeries(result);
+  else if (result) {
+    toast(translate(result.status === "requested" ? "book.asked" : "book.done", { what: placeName(result) }));
+    warnOfWithheld(result);
+  }
+}
