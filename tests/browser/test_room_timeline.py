@@ -30,11 +30,9 @@ async def test_a_drag_and_the_keyboard_book_free_time(node, open_page):
     await cell(page, "B1", "10:00").drag_to(cell(page, "B1", "15:00"))  # stops at Bob's meeting
     await expect(page.locator("td[aria-selected]")).to_have_count(3)
     await page.locator("dialog [name=subject]").fill("<b>Budget</b>")
-    await page.screenshot(path="/tmp/rooms/a.png")
     await submit(page)
     await expect(cell(page, "B1", "10:00")).to_have_text("<b>Budget</b>")
     await look(page)
-    await page.screenshot(path="/tmp/rooms/b.png")
 
     await expect(cell(page, "B1", "10:00")).to_be_focused()
     for key in ("ArrowRight", "ArrowUp", "Shift+ArrowRight", "Enter"):
@@ -48,7 +46,6 @@ async def test_a_drag_and_the_keyboard_book_free_time(node, open_page):
 
     await cell(page, "B1", "10:00").click()
     await expect(page.locator("dialog [data-booking]")).to_contain_text("Budget")
-    await page.screenshot(path="/tmp/rooms/c.png")
     await row_action(page.locator("dialog [data-booking]"), "cancel")
     await expect(cell(page, "B1", "11:00")).to_have_attribute("data-state", "free")
 
@@ -56,12 +53,11 @@ async def test_a_drag_and_the_keyboard_book_free_time(node, open_page):
 async def test_a_phone_books_now_or_the_nearest_time(node, open_page):
     office = await Office().open(node)
     await office.book(token=office.bob, **place("B1", SUNDAY, 16, 2))
-    node.replica.advance(20 * 60)
+    node.replica.advance(5 * 60)
     page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="ru", device="phone")
     await page.locator("[data-act=now]").tap()
     await expect(page.locator("[data-room=A1]")).to_contain_text("15:00–16:00")
     await expect(page.locator(".rooms-now")).to_be_visible()
-    await page.screenshot(path="/tmp/rooms/d.png")
     await page.locator("[data-room=A1] button").tap()
     await submit(page)
     await expect(cell(page, "A1", "15:00")).to_have_attribute("data-state", "mine")
@@ -71,10 +67,8 @@ async def test_a_phone_books_now_or_the_nearest_time(node, open_page):
     await page.locator("[name=people]").blur()
     await expect(page.locator("[data-room=B1]")).to_contain_text(["18:00–19:00", "19:00–20:00", "20:00–21:00"])
     await look(page)
-    await page.screenshot(path="/tmp/rooms/e.png", full_page=True)
     await cell(page, "B1", "18:00").tap()
     await page.locator("dialog [name=slots]").select_option("2")
-    await page.screenshot(path="/tmp/rooms/f.png")
     await submit(page)
     await expect(cell(page, "B1", "18:00")).to_have_attribute("data-state", "mine")
     assert await own_meetings(office) == [

@@ -68,7 +68,11 @@ export async function bookRoom(day, row, first, last) {
   const { seat } = day.rows[row];
   const refusal = day.refusal(first, last, row);
   if (refusal) toast(reasonOf(refusal), { kind: "bad" }); // the dialog offers what the limits allow
-  const [time, title, people] = [timeFields(day, row, first, last), titleField(), attendeeField(seat.capacity)];
+  const [time, title, people] = [
+    timeFields(day, row, first, last),
+    titleField(),
+    attendeeField(seat.capacity),
+  ];
   const cost = costLine(day.space.id);
   const weeks = choice(
     [
@@ -93,7 +97,8 @@ export async function bookRoom(day, row, first, last) {
     work: async () => {
       const { space_id, seat_id, starts_at, slots, here } = time.read();
       const body = { space_id, seat_id, starts_at, slots, subject: title.read(), ...people.read() };
-      if (!weeks.value) return (await apiRequest("POST", "/api/v1/bookings", { body: { ...body, here } })).body;
+      if (!weeks.value)
+        return (await apiRequest("POST", "/api/v1/bookings", { body: { ...body, here } })).body;
       const series = { ...body, rrule: `FREQ=WEEKLY;COUNT=${weeks.value}`, mode: "free" };
       return (await apiRequest("POST", "/api/v1/series", { body: series })).body;
     },

@@ -37,7 +37,9 @@ noteRooms();
 function firstDate(space) {
   const now = localText(Date.now(), space.timezone);
   const dates = Array.from({ length: DAYS_SEARCHED }, (_, days) => daysAfter(dateOf(now), days));
-  return dates.find((date) => hoursOn(space, date) && `${date}T${hoursOn(space, date).closes}` > now) ?? dates[0];
+  return (
+    dates.find((date) => hoursOn(space, date) && `${date}T${hoursOn(space, date).closes}` > now) ?? dates[0]
+  );
 }
 
 class RoomsScreen {
@@ -75,7 +77,7 @@ class RoomsScreen {
     );
     select.addEventListener("change", () => {
       this.space = choices.find(({ id }) => id === select.value);
-      this.visit(this.date > firstDate(this.space) ? this.date : firstDate(this.space));
+      this.visit([this.date, firstDate(this.space)].sort()[1]);
     });
     const now = button(translate("rooms.freeNow"), () => this.showNow(), "main", { data: { act: "now" } });
     this.nodes = [
@@ -101,7 +103,8 @@ class RoomsScreen {
       follow(["deskraft.booking", "deskraft.seat", "deskraft.space"], (event) => {
         const places = placesOf(event, "");
         const isShown = (place) => place.space_id === this.space.id && this.day?.rowOf.has(place.seat_id);
-        if (places.length ? places.some(isShown) : !event.type.startsWith("deskraft.booking")) this.reloadSoon();
+        if (places.length ? places.some(isShown) : !event.type.startsWith("deskraft.booking"))
+          this.reloadSoon();
       }),
       followOwn(["deskraft.booking", "deskraft.meeting"], reloadOwn),
       onReset(reloadOwn),
@@ -123,7 +126,12 @@ class RoomsScreen {
     this.date = date;
     note("rooms", { space: this.space.id, date });
     const first = today(this.space.timezone);
-    this.picker.draw({ value: date, today: first, min: first, isOpen: (day) => Boolean(hoursOn(this.space, day)) });
+    this.picker.draw({
+      value: date,
+      today: first,
+      min: first,
+      isOpen: (day) => Boolean(hoursOn(this.space, day)),
+    });
     return this.read(now);
   }
 

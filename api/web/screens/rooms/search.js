@@ -25,7 +25,14 @@ export class RoomSearch {
     this.onBook = onBook;
     this.time = choice([], "", { name: "time" });
     this.minutes = choice([], "", { name: "minutes" });
-    this.people = el("input", { type: "number", name: "people", min: 1, max: 1000, value: 2, required: true });
+    this.people = el("input", {
+      type: "number",
+      name: "people",
+      min: 1,
+      max: 1000,
+      value: 2,
+      required: true,
+    });
     this.results = el("div", { class: "rooms-results", tabindex: -1, "aria-live": "polite" });
     this.node = el(
       "section",
@@ -46,7 +53,10 @@ export class RoomSearch {
   show(day, now = false) {
     this.day = day;
     const times = day.slots
-      .filter((slot, column) => column >= day.ahead && column !== day.running && dateOf(slot.starts_at) === day.date)
+      .filter(
+        (slot, column) =>
+          column >= day.ahead && column !== day.running && dateOf(slot.starts_at) === day.date,
+      )
       .map((slot) => clock(slot.starts_at));
     const options = [...new Set(times)].map((time) => [time, time]);
     const offersNow = day.running >= 0 || now;
@@ -73,7 +83,9 @@ export class RoomSearch {
       space_id: space.id,
       date,
       time: column < 0 ? hourNow : clock(slots[column].starts_at),
-      minutes: String(Math.min(Number(this.minutes.value) + (extra ? space.slot_minutes : 0), lengths.at(-1), 24 * 60)),
+      minutes: String(
+        Math.min(Number(this.minutes.value) + (extra ? space.slot_minutes : 0), most * space.slot_minutes, 24 * 60),
+      ),
       people: this.people.value,
       here: String(Boolean(current)),
       explain: String(column >= 0),

@@ -106,7 +106,9 @@ export class Timeline {
     const [{ seat }, { from, to }] = [this.day.rows[row], this.day.slots[column]];
     return this.meetings.find(
       (meeting) =>
-        meeting.seat_id === seat.id && Date.parse(meeting.starts_at) < to && Date.parse(meeting.ends_at) > from,
+        meeting.seat_id === seat.id &&
+        Date.parse(meeting.starts_at) < to &&
+        Date.parse(meeting.ends_at) > from,
     );
   }
 
@@ -178,7 +180,8 @@ export class Timeline {
       if (this.selection) this.activate();
       else this.paint();
     };
-    for (const type of ["pointerup", "pointercancel"]) addEventListener(type, end, { signal: listeners.signal });
+    for (const type of ["pointerup", "pointercancel"])
+      addEventListener(type, end, { signal: listeners.signal });
   }
 
   drag(event) {
