@@ -17,7 +17,17 @@ from urllib.parse import quote
 import msgspec
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.models import Booking, BookingPage, Invitee, Person, Planned, RoomOffer, RoomOffers, Series, Wish
+from deskraft.client.models import (
+    Booking,
+    BookingPage,
+    Invitee,
+    Person,
+    Planned,
+    RoomOffer,
+    RoomOffers,
+    Series,
+    Wish,
+)
 from deskraft.wire.bookings import PeopleView
 
 if TYPE_CHECKING:

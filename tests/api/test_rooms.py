@@ -257,3 +257,32 @@ async def test_seat_tables_carry_kind_and_capacity(office):
     await good(await node.post("/api/v1/admin/import", body, office.admin))
     seats = (await office.get("/api/v1/spaces/hq"))["seats"]
     assert [(each["kind"], each["capacity"]) for each in seats] == [("desk", None)] * 3 + [("room", 12)]
+
+
+async def nearest(office, query):
+    result = await office.get(f"/api/v1/rooms?date=2026-12-01&{query}")
+    assert result["items"] == []
+    return [(offer["seat_id"], offer["starts_at"]) for offer in result["alternatives"]]
+
+
+async def test_a_search_without_a_match_offers_the_nearest_times(office):
+    await office.book("B1", 10, slots=2)
+    await office.book("A1", 11)
+    assert await nearest(office, "time=11:00&people=6") == [("B1", at(hour)) for hour in (9, 12, 13)]
+    assert await nearest(office, "time=11:00") == [("A1", at(hour)) for hour in (9, 10, 12)]
+    assert await nearest(office, "time=11:00&people=6&minutes=120") == [
+        ("B1", at(hour)) for hour in (8, 12, 13)
+    ]
+    assert await nearest(office, "time=11:00&people=9") == []
+    await office.set(room_gap_minutes=15)
+    assert await nearest(office, "time=11:00&people=6") == [("B1", at(hour)) for hour in (8, 13, 14)]
+
+
+async def test_the_nearest_times_of_a_full_day_or_a_closed_hour(office):
+    await office.book("B1", 8, slots=14)
+    assert await nearest(office, "time=11:00&people=6") == [("B1", at(hour, 2)) for hour in (10, 11, 12)]
+    response = await office.node.get("/api/v1/rooms?date=2026-12-01&time=06:00&explain=true", office.alice)
+    problem = await expect_problem(response, 422, "closed")
+    assert [place["starts_at"] for place in problem["alternatives"]] == [at(8), at(9), at(10)]
+    await office.set(room_policy={"horizon_days": 1})
+    assert await nearest(office, "time=11:00&people=6") == []

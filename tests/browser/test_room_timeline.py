@@ -65,7 +65,9 @@ async def test_a_phone_books_now_or_the_nearest_time(node, open_page):
     await page.locator("[name=time]").select_option("17:00")
     await page.locator("[name=people]").fill("6")
     await page.locator("[name=people]").blur()
-    await expect(page.locator("[data-room=B1]")).to_contain_text(["18:00–19:00", "19:00–20:00", "20:00–21:00"])
+    await expect(page.locator("[data-room=B1]")).to_contain_text(
+        ["18:00–19:00", "19:00–20:00", "20:00–21:00"]
+    )
     await look(page)
     await cell(page, "B1", "18:00").tap()
     await page.locator("dialog [name=slots]").select_option("2")

@@ -7,7 +7,8 @@ import { apiLanguage, translate } from "../../lib/i18n.js";
 import { placeName } from "../../lib/spaces.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
-import { inviteeOf } from "../rooms/attendees.js";
+import { inviteeOf, roomOf } from "../rooms/attendees.js";
+import { scopeBody, scopesOf, seriesPath } from "../rooms/scope.js";
 import { slotsOf } from "./labels.js";
 
 /** Run what a button does; then the list is read anew, whether the cluster agreed or knew better. */
@@ -44,43 +45,51 @@ export function takeAnother(view, booking, button) {
   });
 }
 
-/** The series of a booking when it has later ones, and how many: {id, later}, or null. */
-export function laterOf(view, booking) {
-  const series = view.data.series.get(booking.id);
-  const later = series
-    ? series.record.booking_ids.filter((id) => view.data.starts.get(id) > Date.parse(booking.starts_at))
-        .length
-    : 0;
-  return later ? { id: series.record.id, later } : null;
+/**
+ * The series of a booking with the number of its other upcoming dates: {id, earlier, later}, or null. A desk's
+ * series is changed only from a date onwards, so its earlier dates do not count.
+ */
+export function seriesOf(view, booking) {
+  const record = view.data.series.get(booking.id)?.record;
+  const starts = (record?.booking_ids ?? []).map((id) => view.data.starts.get(id));
+  const start = Date.parse(booking.starts_at);
+  const later = starts.filter((other) => other > start).length;
+  const earlier = roomOf(booking) ? starts.filter((other) => Date.now() < other && other < start).length : 0;
+  return earlier || later ? { id: record.id, earlier, later } : null;
 }
 
 export async function cancelBooking(view, booking, button) {
-  const series = laterOf(view, booking);
-  const choice = series ? await promptForScope(booking, series.later) : "one";
-  if (series && choice === "rest") await cancelRest(view, series.id, booking, button);
-  if (choice === "one") await cancelOne(view, booking, button);
+  const series = seriesOf(view, booking);
+  let scope = "one";
+  if (series) {
+    const rest = ["rest", translate("mine.thisAndLater", { count: series.later + 1 })];
+    const scopes = roomOf(booking) ? scopesOf(series) : [["one", translate("mine.onlyThis")], rest];
+    scope = await promptForScope(
+      translate(series.earlier ? "rooms.cancelWhich" : "mine.whichTitle"),
+      booking,
+      scopes,
+    );
+  }
+  if (scope === "one") await cancelOne(view, booking, button);
+  else if (scope)
+    await cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking), button);
 }
 
-/** "one", "rest", or null: neither. */
-function promptForScope(booking, later) {
+/** Offer these scopes, each as [scope, text]. Resolves with the chosen one, or "". */
+export function promptForScope(title, booking, scopes) {
   return new Promise((resolve) => {
-    let choice = null;
-    const choose = (text, kind, chosen) => ({
+    let choice = "";
+    const actions = scopes.toReversed().map(([scope, text]) => ({
       text,
-      kind,
+      kind: "danger",
       act: () => {
-        choice = chosen;
+        choice = scope;
       },
-    });
-    const actions = [
-      choose(translate("mine.keep"), "", null),
-      choose(translate("mine.thisAndLater", { count: later + 1 }), "danger", "rest"),
-      choose(translate("mine.onlyThis"), "danger", "one"),
-    ];
+    }));
     dialog({
-      title: translate("mine.whichTitle"),
+      title,
       content: el("p", { text: placeName(booking) }),
-      actions,
+      actions: [{ text: translate("mine.keep") }, ...actions],
     }).addEventListener("close", () => resolve(choice));
   });
 }
@@ -114,11 +123,9 @@ async function takeAgain(view, booking, slots) {
   await view.reload();
 }
 
-function cancelRest(view, seriesId, booking, button) {
+function cancelRest(view, series, from, button) {
   return act(view, button, async () => {
-    const { body } = await apiRequest("POST", `/api/v1/series/${encodeURIComponent(seriesId)}/cancel`, {
-      body: { from_booking_id: booking.id },
-    });
+    const { body } = await apiRequest("POST", `${seriesPath(series)}/cancel`, { body: from });
     const kept = body.kept.length;
     toast(
       translate("mine.cancelledMany", { count: body.cancelled.length }) +

@@ -19,17 +19,19 @@ import { TIME_LIMITS } from "../book/day.js";
 import { statesFor, suits } from "../book/moving.js";
 import { costLine, isWithin, unpayableSeats } from "../passes/cost.js";
 import { roomOf } from "../rooms/attendees.js";
+import { scopeBody, scopeField, seriesPath } from "../rooms/scope.js";
 import { durationText, slotsOf } from "./labels.js";
 
 const MAX_SLOTS = 12; // offered in the list of durations; a longer booking keeps what it has
 
 /**
  * Open the dialog; `done` is called when the booking has moved, or turned out to have changed. `series` is
- * that of the booking when it has later ones: they can follow with one press.
+ * that of the booking when it has other dates. A meeting's dates can move together, so that its attendees get
+ * one update; a desk's later ones can follow with one press.
  *
  * @param {any} booking
  * @param {() => unknown} done
- * @param {{ id: string, later: number } | null} series
+ * @param {{ id: string, earlier: number, later: number } | null} series
  */
 export function openMove(booking, done, series = null) {
   const space = spaceOf(booking.space_id);
@@ -75,6 +77,12 @@ export function openMove(booking, done, series = null) {
       }),
     ),
   );
+  form.scope = series && roomOf(booking) ? scopeField(series, "one") : null;
+  form.scope?.node.addEventListener("change", () => {
+    form.date.disabled = form.scope.read() !== "one"; // the days of a series stay
+    if (form.date.disabled) form.date.value = dateOf(booking.starts_at);
+    loadDay(form);
+  });
   form.choices = el("div", { class: "choices" }, placeholder(2));
   form.notice = el("div", { role: "status" });
   form.summary = el("p", { class: "becomes", "aria-live": "polite" });
@@ -86,6 +94,7 @@ export function openMove(booking, done, series = null) {
     el(
       "div",
       { class: "row" },
+      form.scope?.node,
       labelled(translate("mine.date"), form.date),
       labelled(translate("mine.length"), length),
     ),
@@ -287,6 +296,10 @@ async function move(form) {
   const { booking, done } = form;
   const place = chosen(form);
   try {
+    if (form.date.disabled) {
+      await moveSeries(form, place, form.scope.read());
+      return true;
+    }
     const { body } = await apiRequest("POST", movePath(booking), {
       body: { seat_id: place.seat_id, starts_at: place.starts_at, slots: form.slots },
       etag: `"${booking.revision}"`,
@@ -295,10 +308,10 @@ async function move(form) {
     const actions = slots
       ? [{ text: translate("mine.takeBack"), act: () => moveBack(booking, slots, body, done) }]
       : [];
-    if (form.series)
+    if (form.series && !form.scope)
       actions.push({
         text: translate("mine.laterToo", { count: form.series.later }),
-        act: () => busy(null, () => moveLater(form, body)),
+        act: () => busy(null, () => moveSeries(form, body, "rest")),
       });
     toast(translate("mine.moved", { what: placeName(body) }), { actions });
     done();
@@ -317,11 +330,11 @@ async function move(form) {
   }
 }
 
-/** The later ones of the series get the same seat, time of day and length; their days stay. */
-async function moveLater({ series, slots, done }, moved) {
-  const { body } = await apiRequest("POST", `/api/v1/series/${encodeURIComponent(series.id)}/move`, {
+/** The dates in the scope get the same seat, time of day and length; their days stay. */
+async function moveSeries({ series, slots, done }, moved, scope) {
+  const { body } = await apiRequest("POST", `${seriesPath(series)}/move`, {
     body: {
-      from_booking_id: moved.id,
+      ...scopeBody(scope, moved),
       seat_id: moved.seat_id,
       time: clock(moved.starts_at),
       slots,

@@ -10,7 +10,8 @@ import { clock, foreignZone, hoursName, localText } from "../../lib/time.js";
 import { toCalendar } from "../../lib/to_calendar.js";
 import { toast } from "../../lib/ui.js";
 import { editMeeting, meetingNotes, roomOf } from "../rooms/attendees.js";
-import { act, cancelBooking, checkIn, laterOf, takeAnother } from "./actions.js";
+import { scopesOf } from "../rooms/scope.js";
+import { act, cancelBooking, checkIn, promptForScope, seriesOf, takeAnother } from "./actions.js";
 import { checkInFrom, checkInUntil, NEAR_MS } from "./data.js";
 import { dayTitle, zoneOf } from "./labels.js";
 import { openMove } from "./move.js";
@@ -120,11 +121,14 @@ function actions(view, booking) {
     booking.seat_unavailable &&
       Date.parse(booking.starts_at) > now &&
       named("anotherSeat", "main", (button) => takeAnother(view, booking, button)),
-    roomOf(booking) && named("attendees", "", (button) => act(view, button, () => editMeeting(booking))),
+    roomOf(booking) &&
+      named("attendees", "", (button) =>
+        act(view, button, () => editMeeting(booking, seriesOf(view, booking))),
+      ),
     mustCheckIn && named("checkIn", "main", (button) => checkIn(view, booking, button)),
     spaceOf(booking.space_id) &&
       Date.parse(booking.starts_at) > now &&
-      named("move", "", () => openMove(booking, view.reload, laterOf(view, booking))),
+      named("move", "", () => openMove(booking, view.reload, seriesOf(view, booking))),
     isRunning && spaceOf(booking.space_id) && named("extend", "", (button) => extend(view, booking, button)),
     isRunning &&
       hasSlotsLeft(booking) &&
@@ -139,10 +143,25 @@ function actions(view, booking) {
 
 async function decline(view, booking, button) {
   const question = translate("rooms.declineSure", { what: placeName(booking) });
-  if (!(await confirmDialog(question, { danger: true, confirm: translate("mine.decline") }))) return;
+  // An attendee cannot read the series, but its dates were booked at one instant.
+  const { length: count } = view.data.bookings.filter(
+    (other) =>
+      other.user_id === booking.user_id &&
+      other.created_at === booking.created_at &&
+      other.seat_id === booking.seat_id,
+  );
+  const scope =
+    count > 1
+      ? await promptForScope(
+          translate("rooms.declineWhich"),
+          booking,
+          scopesOf({ earlier: 0, later: count - 1 }),
+        )
+      : await confirmDialog(question, { danger: true, confirm: translate("mine.decline") });
+  if (!scope) return;
   await act(view, button, async () => {
     await apiRequest("POST", `/api/v1/bookings/${encodeURIComponent(booking.id)}/attendees/decline`, {
-      body: {},
+      body: scope === "all" ? { series: true } : {},
     });
     toast(translate("rooms.declineDone"));
   });

@@ -4,9 +4,10 @@ import { apiRequest } from "../../lib/api.js";
 import { el, icon } from "../../lib/dom.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
-import { placeName, spaceOf } from "../../lib/spaces.js";
+import { isLive, placeName, spaceOf } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 import { errorMessage, field, form, ValidationError } from "../admin/forms.js";
+import { scopeBody, scopeField, seriesPath } from "./scope.js";
 
 const PAUSE_MS = 150; // after the last key
 const MAX_SEARCH = 64; // the API's limit
@@ -153,27 +154,45 @@ export function warnOfWithheld({ attendees }) {
   if (names.length) toast(translate("rooms.withheld", { names: names.join(", ") }), { kind: "bad" });
 }
 
-/** Change the attendees, and the title of one's own booking. Resolves with the booking, or undefined. */
-export async function editMeeting({ id }) {
+/**
+ * Change the attendees, and the title of one's own booking. With a `series`, the user chooses for which dates.
+ * Resolves with the changed bookings, or undefined.
+ *
+ * @param {{ id: string }} meeting
+ * @param {any} series
+ */
+export async function editMeeting({ id }, series = null) {
   const path = `/api/v1/bookings/${encodeURIComponent(id)}`;
   const booking = (await apiRequest("GET", path)).body;
   const title = booking.user_id === user()?.id ? titleField(booking.subject ?? "") : null;
   const people = attendeeField(roomOf(booking)?.capacity ?? 1, booking.attendees, booking.user_id);
+  const scope = series && scopeField(series, "all");
   const changed = await form({
     title: placeName(booking),
-    content: [title?.node, people.node],
+    content: [title?.node, people.node, scope?.node],
     send: translate("admin.save"),
     work: async () => {
-      const body = people.read();
+      const list = people.read();
+      const subject = title && title.read() !== (booking.subject ?? "") ? { subject: title.read() } : null;
+      if (scope && scope.read() !== "one") {
+        // A new title alone leaves each date its own attendees.
+        const isSameList =
+          JSON.stringify(list.attendees) === JSON.stringify(booking.attendees.map(inviteeOf));
+        const body = {
+          ...subject,
+          ...(subject && isSameList ? {} : list),
+          ...scopeBody(scope.read(), booking),
+        };
+        return (await apiRequest("PATCH", seriesPath(series), { body })).body.items.filter(isLive);
+      }
       // The title goes first, so that the invitations have it.
-      if (title && title.read() !== (booking.subject ?? ""))
-        await apiRequest("POST", `${path}/note`, { body: { subject: title.read() } });
-      return (await apiRequest("PUT", `${path}/attendees`, { body })).body;
+      if (subject) await apiRequest("POST", `${path}/note`, { body: subject });
+      return [(await apiRequest("PUT", `${path}/attendees`, { body: list })).body];
     },
   });
   if (changed) {
     toast(translate("rooms.saved"));
-    warnOfWithheld(changed);
+    warnOfWithheld({ attendees: changed.flatMap((meeting) => meeting.attendees) });
   }
   return changed;
 }

@@ -84,7 +84,11 @@ export class RoomSearch {
       date,
       time: column < 0 ? hourNow : clock(slots[column].starts_at),
       minutes: String(
-        Math.min(Number(this.minutes.value) + (extra ? space.slot_minutes : 0), most * space.slot_minutes, 24 * 60),
+        Math.min(
+          Number(this.minutes.value) + (extra ? space.slot_minutes : 0),
+          most * space.slot_minutes,
+          24 * 60,
+        ),
       ),
       people: this.people.value,
       here: String(Boolean(current)),

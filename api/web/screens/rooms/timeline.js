@@ -97,7 +97,7 @@ export class Timeline {
       );
       column = last + 1;
     }
-    const capacity = el("small", { text: translate("book.room-for", { count: seat.capacity }) });
+    const capacity = el("small", { text: translate("rooms.holds", { capacity: seat.capacity }) });
     const label = el("th", { scope: "row", title: seat.label }, el("span", { text: seat.label }), capacity);
     return el("tr", { data: { seat: seat.id } }, label, cells);
   }

@@ -15,7 +15,17 @@ from deskraft.client.cli.commands.booking.bookings import format_refusal
 from deskraft.client.cli.commands.spaces.consent import explain, show_change
 from deskraft.client.cli.commands.spaces.policy_options import format_policy, limit_options
 from deskraft.client.errors import Refused
-from deskraft.client.models import Alternative, Attendee, Booking, Invitee, Person, Planned, RoomOffer, Series, Wish
+from deskraft.client.models import (
+    Alternative,
+    Attendee,
+    Booking,
+    Invitee,
+    Person,
+    Planned,
+    RoomOffer,
+    Series,
+    Wish,
+)
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client

@@ -1,0 +1,93 @@
+"""A weekly meeting on the page: booking it, and moving, editing, declining and cancelling its dates."""
+
+from playwright.async_api import expect
+
+from tests.api.conftest import PASSWORD
+from tests.api.test_front_desk import BOOKINGS
+from tests.api.test_rooms import Office
+from tests.browser.owners import MONDAY, own_screen, set_clock
+from tests.browser.pages import log_in, row_action
+from tests.browser.test_desk_plans import submit
+from tests.browser.test_room_timeline import cell
+from tests.browser.test_rooms import invite, look
+
+
+async def closed(page):
+    await expect(page.locator("dialog[open]")).to_have_count(0)
+
+
+async def book_weekly(page, room, time, title, weeks, members=(), guests=()):
+    """On Rooms. Ends on My bookings."""
+    await cell(page, room, time).click()
+    await page.locator("dialog [name=subject]").fill(title)
+    for kind, names in (("member", members), ("guest", guests)):
+        for name in names:
+            await invite(page, name, kind)
+    await page.locator("dialog [name=weeks]").select_option(str(weeks))
+    await submit(page)
+    await expect(cell(page, room, time)).to_have_text(title)
+    await page.evaluate("location.hash = '#/mine'")
+    await expect(page.locator("[data-booking]")).to_have_count(weeks)
+
+
+async def move(page, row, time, scope):
+    await row_action(page.locator("[data-booking]").nth(row), "move")
+    await page.locator("dialog [name=scope]").select_option(scope)
+    await page.locator(f"dialog label:has([name=move-time][value*='T{time}'])").click()
+    await page.locator("dialog footer .main").click()
+    await closed(page)
+    await expect(page.locator("[data-booking] time").nth(row)).to_contain_text(f"{time}–")
+
+
+async def edit(page, row, scope, title=None, members=()):
+    await row_action(page.locator("[data-booking]").nth(row), "attendees")
+    if title:
+        await page.locator("dialog [name=subject]").fill(title)
+    for name in members:
+        await invite(page, name, "member")
+    await page.locator("dialog [name=scope]").select_option(scope)
+    await submit(page)
+    await closed(page)
+
+
+async def answer_for(page, row, action, dates, left):
+    """Cancel or decline. `dates` is the English text of the dialog's button; `left` rows remain."""
+    await row_action(page.locator("[data-booking]").nth(row), action)
+    await page.locator("dialog footer").get_by_role("button", name=dates).click()
+    await expect(page.locator("[data-booking]")).to_have_count(left)
+
+
+async def test_the_organiser_changes_one_date_or_all(node, open_page):
+    office = await Office().open(node)
+    carol = await node.user("carol")
+    page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
+    rows = page.locator("[data-booking]")
+
+    async def meetings(token, field):
+        items = (await office.get(f"{BOOKINGS}?status=confirmed", token))["items"]
+        return [item[field] for item in sorted(items, key=lambda item: item["starts_at"])]
+
+    await book_weekly(page, "B1", "10:00", "Budget", 4, ["bob"], ["Vera <vera@example.org>"])
+    await move(page, 1, "11:00", "all")
+    await move(page, 2, "14:00", "rest")
+    assert [start[11:13] for start in await meetings(office.bob, "starts_at")] == ["11", "11", "14", "14"]
+    await edit(page, 1, "one", members=["carol"])
+    await edit(page, 3, "all", title="Plan")
+    assert await meetings(office.bob, "subject") == ["Plan"] * 4
+    assert await meetings(carol, "subject") == ["Plan"]
+    await edit(page, 0, "all", members=["carol"])
+    assert await meetings(carol, "subject") == ["Plan"] * 4
+
+    other = await open_page("about:blank", language="en", device="phone")
+    await set_clock(other, node)
+    await other.goto(page.url)
+    await log_in(other, "bob", PASSWORD)
+    await answer_for(other, 0, "decline", "Only this one", 3)
+    await expect(rows.filter(has_text="Declined: bob")).to_have_count(1)
+    await answer_for(other, 1, "decline", "All dates (3)", 0)
+    await expect(rows.filter(has_text="Declined: bob")).to_have_count(4)
+    await look(page)
+
+    await answer_for(page, 1, "cancel", "Only this one", 3)
+    await answer_for(page, 2, "cancel", "All dates (3)", 0)
+    assert await meetings(carol, "id") == []
