@@ -298,8 +298,8 @@ def _violation(
     steps: int,
 ) -> Verdict:
     offending, search = found
-    public_event = _explanation(part, model, offending, search)
-    return Verdict(part, "violation", steps, len(operations), public_event, tuple(offending))
+    explanation = _explanation(part, model, offending, search)
+    return Verdict(part, "violation", steps, len(operations), explanation, tuple(offending))
 
 
 def _prefix(search: Search[State], operations: Sequence[Operation]) -> list[Operation]:
