@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from deskraft.client.models import Booking, Space
 
 _ID_END = re.compile(r"[0-9a-fA-F-]{4,35}")
+_WHOLE_ID = re.compile(r"[0-9a-fA-F-]{36}")
+_LIVE = ("confirmed", "requested")
 MAX_BOOKINGS_SEARCHED = 1_000  # of the caller's newest
 
 Values = dict[str, Any]
@@ -173,9 +175,31 @@ async def booking_id_of(client: Client, text: str) -> str:
     return _only(found, text, "bookings")
 
 
+async def booking_id_or_seat(client: Client, text: str) -> str:
+    """The id of the caller's only booking that a text names: by the end of its id, or by its seat if it is live.
+
+    Raises `click.ClickException` if it names several. A text that names none is returned for the cluster to refuse.
+    """
+    if _WHOLE_ID.fullmatch(text):
+        return text
+    booking_id = await booking_id_of(client, text)
+    live = [booking for booking in await _newest(client, "upcoming") if booking.status in _LIVE]
+    seat_ids = NameIndex((booking.seat_id, booking.seat_label) for booking in live).matches(text)
+    matches = [booking for booking in live if booking.seat_id in seat_ids or booking.id == booking_id]
+    if len(matches) > 1:
+        lines = (
+            f"\n  {booking.seat_label}  {booking.starts_at:%Y-%m-%d %H:%M}  {booking.space_id}  {booking.id}"
+            for booking in sorted(matches, key=lambda booking: booking.starts_at)
+        )
+        raise click.UsageError(
+            f"{text} matches several bookings; add the date, or give an id:{''.join(lines)}"
+        )
+    return matches[0].id if matches else booking_id
+
+
 async def booking_at(client: Client, seat: str, day: str, clock: str | None) -> Booking:
     """The caller's only live booking of a seat on a day, at `clock` if that is given. Raises `click.ClickException`."""
-    live = [each for each in await _newest(client, "upcoming") if each.status in ("confirmed", "requested")]
+    live = [each for each in await _newest(client, "upcoming") if each.status in _LIVE]
     on_day = [each for each in live if each.starts_at.date().isoformat() == day]
     seat_ids = NameIndex((each.seat_id, each.seat_label) for each in on_day).matches(seat)
     found = [

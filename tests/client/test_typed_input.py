@@ -87,6 +87,7 @@ def test_a_range_counts_the_hour_that_comes_twice(member: Shell, node: FakeNode)
         (("book", "A1", "02/12/2030", "9"), "is not a date such as"),
         (("cancel", "4c5d"), "matches several bookings"),
         (("cancel", "a1", "01.12.2026"), "add the time"),
+        (("cancel", "a1"), f"2026-12-01 15:00  hq  {SECOND}"),
         (("bok",), "Did you mean 'book'"),
     ],
 )
@@ -95,6 +96,13 @@ def test_what_is_unclear_is_refused(member: Shell, node: FakeNode, words, error)
     done = member(*words)
     assert (done.exit_code, error in done.stderr) == (2, True), done.stderr
     assert not [each for each in node.seen if each.method == "POST"]
+
+
+def test_cancel_takes_a_seat_with_one_live_booking(member: Shell, node: FakeNode) -> None:
+    others = [BOOKING | {"status": "cancelled"}, BOOKING | {"seat_id": "B1", "seat_label": "B1"}]
+    node.on("GET /api/v1/bookings", ok({"items": [*others, BOOKING | {"id": SECOND}], "next": None}))
+    assert member("cancel", "a1").exit_code == 0
+    assert len(node.asked(f"POST /api/v1/bookings/{SECOND}/cancel")) == 1
 
 
 @pytest.mark.parametrize("words", [("774C5D",), ("а1", "01.12.2026", "15")])

@@ -312,10 +312,11 @@ def _explain(
 def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> None:
     """Cancel a booking. The seat is free again at once.
 
-    Name it by its seat and date, by its id, or by the last four or more characters of the id.
+    Name it by its seat, with the date if you have it several times, by its id, or by the last four or more characters of the id.
 
     \b
     Examples:
+      deskraft cancel A1
       deskraft cancel A1 tomorrow
       deskraft cancel 3b4c5d
       deskraft cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
@@ -323,7 +324,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
 
     async def work(client: Client) -> Booking:
         if date is None:
-            found = await typed_arguments.booking_id_of(client, booking_id)
+            found = await typed_arguments.booking_id_or_seat(client, booking_id)
         else:
             found = (await typed_arguments.booking_at(client, booking_id, date, time)).id
         return await client.cancel(found, reason=reason)
