@@ -18,6 +18,7 @@ from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.bookings.placement import end_of, is_free
 from deskraft.statemachine.booking.hidden_seats import hiding_zone
 from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.waitlist.promotion import with_seat
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -125,6 +126,32 @@ def seat_filter(
         )
 
     return None, is_bookable
+
+
+def pass_filter(
+    state: State, space: Space, start_cell: int, slots: int, purpose: Purpose, now_ms: int
+) -> Callable[[str], bool] | None:
+    """A test of whether a seat would spend passes at that time; None if the user needs none in this space.
+
+    A desk on a date that is paid already spends nothing.
+    """
+    context, want = ApplyContext(0, now_ms), trial_place(state, space, start_cell, slots)
+    payer = payer_for(state, context, purpose.actor_id, purpose.user_id, want, purpose.leaving)
+    if payer is None:
+        return None
+    by_unit: dict[str, bool] = {}
+
+    def spends_pass(seat_id: str) -> bool:
+        unit = payer.tariff.unit_of(seat_id)
+        if unit is None:
+            return False
+        if unit not in by_unit:
+            trial = Transaction(state, context)
+            shortfall = payer.try_to_pay(trial, seat_id)
+            by_unit[unit] = shortfall is not None or any(line.kind == "spent" for line in trial.lines)
+        return by_unit[unit]
+
+    return spends_pass
 
 
 def check_room(

@@ -1,6 +1,7 @@
 """Ranks free seats for one-click booking: the user's usual seat, then favourites, then the last one used, then any other. A request to sit
 near a colleague puts the nearest seats first, if that colleague's seat is visible to the user.
 
+Seats that cost the user nothing come before all that would spend a pass.
 Among otherwise equal seats, those with fewer attributes come first, so a monitor stays free for someone who needs it. Only what the reader may book
 is suggested. A suggestion reserves nothing: if the seat is taken by then, the client books the next.
 """
@@ -19,7 +20,7 @@ from aiohttp import web
 from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookable import FOR_WHAT, purpose_of, seat_filter
+from deskraft.api.booking.bookable import FOR_WHAT, pass_filter, purpose_of, seat_filter
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, bookings_of_user
 from deskraft.api.booking.bookings.resolve import parse_time
 from deskraft.api.booking.moves import MOVE_PROBLEMS
@@ -195,7 +196,7 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     else:
         spaces = [each for each in state.spaces.by_id.values() if not is_retired(state, each.id)]
     now_ms = context.services.replica.now_ms()
-    found: list[tuple[Distance, tuple[int, int], int, SuggestionView]] = []
+    found: list[tuple[bool, Distance, tuple[int, int], int, SuggestionView]] = []
     scanned = 0
     recent = await _recent(context.services.replica, reader_id)
     violation = None
@@ -226,15 +227,16 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
         colleague_at = _seat_near(state, space, start_cell, end_cell, reader_id, query.get("near", ""))
         order = context.services.features[SeatOrders].of(state, space, colleague_at)
         liked = habits.seats_in(space.id)
-        for distance, extras, _place, seat in candidates(order, liked, is_bookable):
+        spends_pass = pass_filter(state, space, start_cell, slots, purpose, now_ms)
+        for distance, extras, _place, seat in cheapest_candidates(order, liked, is_bookable, spends_pass):
             reasons, rank = [], NO_HABIT
             if seat.id in liked:
                 reasons, rank = habits.reasons(space.id, seat.id), habits.rank(space.id, seat.id)
             if distance != FAR:
                 reasons = ["near", *reasons]
             view = SuggestionView(space.id, seat.id, seat.label, starts_at, ends_at, reasons)
-            found.append((distance, rank, extras, view))
-        found.sort(key=lambda each: each[:3])  # stable: among equals, the order of spaces and seats
+            found.append((bool(spends_pass and spends_pass(seat.id)), distance, rank, extras, view))
+        found.sort(key=lambda each: each[:4])  # stable: among equals, the order of spaces and seats
         del found[MAX_SUGGESTED:]
     if len(refusals) == len(spaces) > 0 and (
         len(spaces) == 1 or all(each.code in _OF_THE_PURPOSE for each in refusals)
@@ -243,6 +245,19 @@ async def suggest(context: RequestContext, _: None) -> web.Response:
     if violation is not None and not found and query.get("explain"):
         raise error_of(context, Outcome(violation[0], context.index, 0, violation[1]))
     return json_response(SuggestionsView([view for *_, view in found]), context.index)
+
+
+def cheapest_candidates(
+    order: Mapping[str, RankedSeat],
+    liked: set[str],
+    is_bookable: Callable[[str], bool],
+    spends_pass: Callable[[str], bool] | None,
+) -> list[RankedSeat]:
+    """The `candidates` among the seats that cost nothing, then those among the others."""
+    if spends_pass is None:
+        return candidates(order, liked, is_bookable)
+    free = candidates(order, liked, lambda seat_id: not spends_pass(seat_id) and is_bookable(seat_id))
+    return free + candidates(order, liked, lambda seat_id: spends_pass(seat_id) and is_bookable(seat_id))
 
 
 def candidates(

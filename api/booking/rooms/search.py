@@ -8,7 +8,7 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import error_of
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.bookable import FOR_WHAT, check_room, purpose_of
+from deskraft.api.booking.bookable import FOR_WHAT, check_room, pass_filter, purpose_of
 from deskraft.api.booking.moves import MOVE_PROBLEMS
 from deskraft.api.booking.rooms.nearest import SpaceSearch, nearest_times
 from deskraft.api.booking.suggestions import TIME
@@ -69,7 +69,7 @@ MINUTES = _number("minutes", "How long; rounded up to whole slots.", 24 * 60, US
     problems=("invalid-body", "forbidden", *MOVE_PROBLEMS),
 )
 async def search(context: RequestContext, _: None) -> web.Response:
-    """At most 20 rooms that the caller may book, the smallest first. An offer reserves nothing.
+    """At most 20 rooms that the caller may book: those that cost nothing first, then the smallest. An offer reserves nothing.
 
     If there is none, `alternatives` has up to three of the nearest times on that day or in the week after it. So has the error of `explain`.
     """
@@ -81,6 +81,7 @@ async def search(context: RequestContext, _: None) -> web.Response:
     if space_id is not None and (space_id not in state.spaces.by_id or is_retired(state, space_id)):
         raise ApiError("unknown-space")
     offers: list[RoomOfferView] = []
+    paid_offers: list[RoomOfferView] = []
     refusals: list[ApiError] = []
     violations: list[Violation] = []
     searches: dict[str, SpaceSearch] = {}
@@ -100,15 +101,19 @@ async def search(context: RequestContext, _: None) -> web.Response:
         ):
             continue
         slots = -(-query.get("minutes", USUAL_MINUTES) // space.slot_minutes)
+        spends_pass = pass_filter(state, space, start_cell, slots, purpose, now_ms)
+        is_paid = spends_pass is not None and spends_pass(room.seat_id)
+        if is_paid and len(paid_offers) == MAX_OFFERED:
+            continue
         violation = check_room(state, space, room.seat_id, start_cell, slots, purpose, now_ms)
         if violation is not None:
             violations.append(violation)
             searches.setdefault(space.id, SpaceSearch(space, purpose, slots, [])).rooms.append(room)
             continue
-        offers.append(_offer(space, room, start_cell, slots))
+        (paid_offers if is_paid else offers).append(_offer(space, room, start_cell, slots))
         if len(offers) == MAX_OFFERED:
             break
-    if offers:
+    if offers := (offers + paid_offers)[:MAX_OFFERED]:
         return json_response(RoomOffersView(offers), context.index)
     if refusals and not violations:
         raise refusals[0]
