@@ -124,6 +124,7 @@ class PublicEvent(Struct, frozen=True):
     spaces: tuple[str, ...] = ()
     public: Seen | None = None
     desks: tuple[str, ...] = ()
+    group_id: str = ""  # its members see it in full too
 
 
 def to_public_event(event: Event) -> PublicEvent:
@@ -132,10 +133,15 @@ def to_public_event(event: Event) -> PublicEvent:
 
 
 def seen_by(
-    public_event: PublicEvent, user_id: str, *, administrator: bool = False, staff_of: tuple[str, ...] = ()
+    public_event: PublicEvent,
+    user_id: str,
+    *,
+    administrator: bool = False,
+    staff_of: tuple[str, ...] = (),
+    group_ids: tuple[str, ...] = (),
 ) -> PublicEvent | Seen | None:
     """The part that a reader may see; the empty `user_id` is anybody."""
-    if administrator or (user_id and user_id in public_event.users):
+    if administrator or (user_id and user_id in public_event.users) or public_event.group_id in group_ids:
         return public_event
     if staff_of and public_event.desks and all(each in staff_of for each in public_event.desks):
         return public_event
@@ -487,9 +493,8 @@ def _passes_changed(event: PassesChanged) -> PublicEvent:
         "by_user_id": event.by_user_id,
     }
     subject = f"groups/{event.group_id}" if event.group_id else f"users/{event.user_id}"
-    return PublicEvent(
-        "deskraft.passes.changed", subject, event.at_ms, data, _owners(event.user_id) if event.user_id else ()
-    )
+    users = _owners(event.user_id) if event.user_id else ()
+    return PublicEvent("deskraft.passes.changed", subject, event.at_ms, data, users, group_id=event.group_id)
 
 
 def _group_removed(event: GroupRemoved) -> PublicEvent:

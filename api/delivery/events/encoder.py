@@ -27,6 +27,7 @@ class EventFilter(Struct, frozen=True):
     staff_of: tuple[str, ...] = ()
     spaces: tuple[str, ...] = ()
     types: tuple[str, ...] = ()
+    group_ids: tuple[str, ...] = ()  # the reader's; a stream looks them up for each event of a group
 
     def wants(self, public_event: PublicEvent, kind: str) -> bool:
         """Whether an event that the reader sees under the type `kind` is among what was asked for."""
@@ -51,7 +52,13 @@ class EncodedEvent:
     def text(self, view: EventFilter, hidden: HiddenZones | None = None) -> bytes:
         """The CloudEvent as the reader sees it, or nothing when there is nothing to see or it was not asked for."""
         public_event = self.public_event
-        seen = seen_by(public_event, view.user_id, administrator=view.administrator, staff_of=view.staff_of)
+        seen = seen_by(
+            public_event,
+            view.user_id,
+            administrator=view.administrator,
+            staff_of=view.staff_of,
+            group_ids=view.group_ids,
+        )
         if seen is None or not view.wants(public_event, seen.type):
             return b""
         if hidden is not None and hidden.zones and (shown := without_hidden(seen, hidden)) is not seen:

@@ -98,11 +98,12 @@ class Stream:
 class _Batch:
     """The next events after a place, and whom they are about."""
 
-    __slots__ = ("about_everybody", "encoded_events", "spaces", "users")
+    __slots__ = ("about_everybody", "encoded_events", "groups", "spaces", "users")
 
     def __init__(self, encoded_events: list[EncodedEvent]) -> None:
         self.encoded_events = encoded_events
         self.users = {user for encoded in encoded_events for user in encoded.public_event.users}
+        self.groups = {encoded.public_event.group_id for encoded in encoded_events} - {""}
         self.spaces = {space for encoded in encoded_events for space in encoded.public_event.spaces}
         # Logging everybody out, removing a provider and requiring factors name no user.
         self.about_everybody = any(isinstance(encoded.event, ActNoted) for encoded in encoded_events)
@@ -264,12 +265,16 @@ class EventHub:
         if batch is None:
             encoded_events = self.encoder.after(feed, place, BATCH_EVENTS)
             batch = batches[place] = _Batch([encoded for encoded in encoded_events if encoded.place <= until])
-        about_reader = stream.view.user_id in batch.users
+        state = self._replica.state
+        group_ids = state.accounts.groups_of(stream.view.user_id) if batch.groups else ()
+        about_group = not batch.groups.isdisjoint(group_ids)
+        about_reader = about_group or stream.view.user_id in batch.users
         if (about_reader or batch.about_everybody) and not stream.alive():
             stream.end()
             return False
         view = stream.view if about_reader else stream.others_view
-        state = self._replica.state
+        if about_group:
+            view = structs.replace(view, group_ids=group_ids)
         hiding = spaces_with_hidden_zones(state, batch.spaces)
         hidden = HiddenZones(state, stream.view.user_id, hiding) if hiding else None
         name = (place, view, None if hidden is None else hidden.zones)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from urllib.parse import urlencode
 
 from aiohttp import HttpVersion11, web
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.auth.rights import acting_user
@@ -100,7 +100,7 @@ async def events(context: RequestContext, _: None) -> web.Response:
     state = await context.read_state()
     view = _view(context, state, identity)
     if "after" in query or "limit" in query:
-        return _page(context, state, view)
+        return _page(context, state, structs.replace(view, group_ids=state.accounts.groups_of(view.user_id)))
     return _stream(context, state, view, identity, place)
 
 
