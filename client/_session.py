@@ -35,6 +35,7 @@ from deskraft.client._transport import (
 )
 from deskraft.client.errors import BadAnswer, DeskraftError, NoNodeAnswers, Refused, Unauthenticated
 from deskraft.client.models import Cluster, Me, Problem, Session, Tokens
+from deskraft.wire.spaces import PolicyWarningsView, PolicyWarningView
 
 RENEW_BEFORE_SECONDS = 10.0
 LEARN_EVERY_SECONDS = 30.0
@@ -226,6 +227,14 @@ class BaseClient:
         encoded = None if body is None else msgspec.json.encode(body)
         call = Call(method, path, query or {}, encoded, key or self.make_key())
         await self._decided(call, signed=True)
+
+    async def send_for_warnings(
+        self, method: str, path: str, body: object, *, key: str | None = None
+    ) -> list[PolicyWarningView]:
+        """Like `send`, when the answer has `warnings` or no body."""
+        call = Call(method, path, {}, msgspec.json.encode(body), key or self.make_key())
+        response = await self._decided(call, signed=True)
+        return decoded(response, PolicyWarningsView).warnings if response.body else []
 
     async def tell(self, method: str, path: str, body: object, *, key: str | None = None) -> None:
         """Deprecated: use `send_no_content`."""

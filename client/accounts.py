@@ -18,7 +18,7 @@ import msgspec
 from deskraft.client._blocking import Blocking, call, items
 from deskraft.client.admin.admin_spaces import policy_body
 from deskraft.client.errors import BadAnswer
-from deskraft.client.models import Booking, BookingPage
+from deskraft.client.models import Booking, BookingPage, PolicyWarning
 from deskraft.wire import accounts, bookings
 
 if TYPE_CHECKING:
@@ -268,13 +268,18 @@ class People:
         path = f"{_USERS}/{quote(user_id, safe='')}/staff"
         await self._client.send_no_content("POST", path, {"staff_of": list(space_ids)}, key=key)
 
-    async def set_limits(self, user_id: str, limits: OwnLimits, *, key: str | None = None) -> None:
-        """Give a user these limits of their own, and no others; `OwnLimits()`: those that others have. Raises Refused: "unknown-space"."""
+    async def set_limits(
+        self, user_id: str, limits: OwnLimits, *, key: str | None = None
+    ) -> list[PolicyWarning]:
+        """Give a user these limits of their own, and no others; `OwnLimits()`: those that others have.
+
+        Returns warnings, such as where the user books without passes. Raises Refused: "unknown-space".
+        """
         path = f"{_USERS}/{quote(user_id, safe='')}/limits"
         policies = [
             {"space_id": each.space_id, "policy": policy_body(each.policy)} for each in limits.policies
         ]
-        await self._client.send_no_content(
+        return await self._client.send_for_warnings(
             "POST", path, {"policies": policies, "barred": limits.barred}, key=key
         )
 

@@ -105,6 +105,8 @@ ImportJob = tables.ImportJobView
 Holidays = tables.HolidaysView
 
 Affected = problems.AffectedView
+EndedAssignment = problems.EndedAssignmentView
+PolicyWarning = spaces.PolicyWarningView
 Placed = problems.PlacedView
 FieldProblem = problems.FieldErrorView
 

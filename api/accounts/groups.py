@@ -9,6 +9,7 @@ from msgspec import Meta
 
 from deskraft.api.auth.handlers import error_of, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.passes.warnings import exempted_users, paying_users, warnings_response
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
@@ -20,6 +21,7 @@ from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, R
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.wire.groups import GroupsView, GroupView, MembersView
+from deskraft.wire.spaces import PolicyWarningsView
 
 Users = Annotated[tuple[Name, ...], Meta(max_length=MAX_GROUP_CHANGES, description="Ids of users.")]
 
@@ -118,21 +120,28 @@ async def remove(context: RequestContext, _: None) -> web.Response:
 @ROUTES.post(
     "/api/v1/admin/groups/{group_id}/members",
     "Add or remove members of a group",
-    {204: None},
+    {200: PolicyWarningsView, 204: None},
     body=MembersBody,
     problems=("not-found", "user-not-found", "too-many-groups", "group-full", "forbidden"),
     example={"add": [EXAMPLE_ID]},
 )
 async def change_members(context: RequestContext, body: MembersBody) -> web.Response:
-    """All changes apply or none. Existing bookings stay."""
+    """All changes apply or none. Existing bookings stay.
+
+    The answer is 200 with `warnings` if someone who needed passes now books without them, and otherwise 204.
+    """
     named = (*body.add, *body.remove)
     if len(set(named)) < len(named):
         raise ApiError("invalid-body", errors=[("/add", "contains the same user twice")])
     if len(named) > MAX_GROUP_CHANGES:
         raise ApiError("invalid-body", errors=[("/add", f"must contain at most {MAX_GROUP_CHANGES} users")])
     command = ChangeGroup(_group_id(context), body.add, body.remove)
+    replica = context.services.replica
+    caller = replica.state.accounts.users.get(context.identity().user_id)
+    is_admin = caller is not None and caller.role == "admin"  # the log refuses all others
+    paid_before = paying_users(replica.state, named) if is_admin else []
     outcome = await submit(context, command, body, translate=_api_error)
-    return empty_response(outcome.index)
+    return warnings_response(exempted_users(replica.state, paid_before), outcome.index)
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

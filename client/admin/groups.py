@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.models import Group, Members
+from deskraft.client.models import Group, Members, PolicyWarning
 from deskraft.wire.groups import GroupsView
 
 if TYPE_CHECKING:
@@ -51,13 +51,13 @@ class Groups:
 
     async def change(
         self, group_id: str, *, add: Sequence[str] = (), remove: Sequence[str] = (), key: str | None = None
-    ) -> None:
+    ) -> list[PolicyWarning]:
         """Add users by their ids, and take others out: all of them, or nobody.
 
-        Raises Refused: "user-not-found", "too-many-groups", "group-full".
+        Returns a warning for each user who now books without passes. Raises Refused: "user-not-found", "too-many-groups", "group-full".
         """
         body = {"add": list(add), "remove": list(remove)}
-        await self._client.send_no_content("POST", _path(group_id) + "/members", body, key=key)
+        return await self._client.send_for_warnings("POST", _path(group_id) + "/members", body, key=key)
 
 
 class BlockingGroups(Blocking):

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.bookings import AlternativeView, BookingView, Left, NextStart, Until
+from deskraft.wire.bookings import AlternativeView, BookingView, Left, NextStart, PersonView, Until
 from deskraft.wire.fields import known
 from deskraft.wire.groups import GroupNameView
 
@@ -29,13 +29,28 @@ class PlacedView(Struct, frozen=True):
     next_start: NextStart = None
 
 
+class EndedAssignmentView(Struct, frozen=True):
+    """A fixed desk that a change ends for good. `first` and `until` are its dates before the change."""
+
+    id: str
+    seat_id: str
+    seat_label: str
+    user: PersonView | None
+    first: str
+    until: str | None
+
+
 class AffectedView(Struct, frozen=True):
-    """The bookings that a change of a space or seat affects: their number, a token for this list, and the first of them at that log index."""
+    """The bookings that a change of a space or seat affects: their number, a token for this list, and the first of them at that log index.
+
+    `count` includes the fixed desks that it ends, which are all in `assignments`.
+    """
 
     count: int
     token: str
     index: int
     bookings: list[BookingView]
+    assignments: list[EndedAssignmentView] = []
 
 
 class LineView(Struct, frozen=True):

@@ -7,9 +7,10 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.bookings import BookingView, Left, NextStart, Until
+from deskraft.wire.bookings import BookingView, Left, NextStart, PersonView, Until
 from deskraft.wire.fields import Attribute, Instant, known
 from deskraft.wire.groups import GroupNameView
+from deskraft.wire.problems import EndedAssignmentView
 from deskraft.wire.tables import ImportView
 
 Clock = Annotated[str, Meta(description="Local time of day; the end may be 24:00.", examples=["08:00"])]
@@ -337,6 +338,24 @@ class SpacesView(Struct, frozen=True):
     next: str | None
 
 
+class PolicyWarningView(Struct, frozen=True):
+    """Who books without passes, or can hold several desks for one. Without `group`, `user`, `zone` and `seat_id` it is about all members."""
+
+    code: Annotated[str, known("books-without-passes", "several-seats-per-pass")]
+    detail: str
+    space_id: str
+    group: GroupNameView | None = None
+    user: PersonView | None = None
+    zone: str | None = None
+    seat_id: str | None = None
+
+
+class PolicyWarningsView(Struct, frozen=True):
+    """A change that was made, and what to check about it."""
+
+    warnings: list[PolicyWarningView] = []
+
+
 class ManagedSpaceView(Struct, frozen=True):
     """A space as administrators see it, including retired seats."""
 
@@ -346,6 +365,9 @@ class ManagedSpaceView(Struct, frozen=True):
     deletable: Annotated[bool, Meta(description="It was never booked and has no waitlist entries.")] = False
     deletable_seats: Annotated[
         list[str], Meta(description="The ids of seats that were never booked and have no waitlist entries.")
+    ] = []
+    warnings: Annotated[
+        list[PolicyWarningView], Meta(description="About its current rules. Empty in the list of spaces.")
     ] = []
 
 
@@ -371,7 +393,7 @@ class SpaceChangeView(Struct, frozen=True):
     """A change of a space or seat that was made, or, for a dry run, that could be made at `index`.
 
     `revision` is the space's: the new one, or for a dry run the one it was computed from. `token` and `bookings`, the first
-    of those that are affected, are returned by a dry run.
+    of those that are affected, are returned by a dry run. `assignments` are the fixed desks that end; a dry run counts them in `affected`.
     """
 
     dry_run: bool
@@ -385,6 +407,8 @@ class SpaceChangeView(Struct, frozen=True):
     bookings: list[BookingView] = []
     table: Annotated[ImportView | None, Meta(description="Of an import of closed days.")] = None
     warning: Annotated[str, Meta(description="What may be missing from a year of public holidays.")] = ""
+    assignments: list[EndedAssignmentView] = []
+    warnings: list[PolicyWarningView] = []
 
 
 class OccupancyRowView(Struct, frozen=True):

@@ -18,6 +18,12 @@ from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import PAGE_PARAMETERS, page_of
+from deskraft.api.booking.passes.warnings import (
+    exempted_users,
+    paying_users,
+    user_warnings,
+    warnings_response,
+)
 from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
@@ -45,6 +51,7 @@ from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import OneTimePasswordView, ProfilesView, ProfileView
 from deskraft.wire.bookings import BookingsView
+from deskraft.wire.spaces import PolicyWarningsView
 
 ONE_TIME_BYTES = 10  # 16 letters and digits: 80 bits
 
@@ -218,7 +225,7 @@ async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
 @ROUTES.post(
     "/api/v1/admin/users/{user_id}/limits",
     "Set a user's own booking limits",
-    {204: None},
+    {200: PolicyWarningsView, 204: None},
     body=LimitsBody,
     problems=("forbidden", "user-not-found", "unknown-space", "no-room"),
     example={"policies": [{"space_id": "hq", "policy": {"weekly_minutes": 2400}}]},
@@ -226,7 +233,8 @@ async def set_staff(context: RequestContext, body: StaffBody) -> web.Response:
 async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
     """Replaces all of them.
 
-    Limits omitted from a policy are unlimited. Existing bookings stay.
+    Limits omitted from a policy are unlimited, so one without `passes_required` waives passes. The answer is 200 if there are
+    `warnings` about that, and otherwise 204. Existing bookings stay.
     """
     spaces = [each.space_id for each in body.policies]
     if len(set(spaces)) < len(spaces):
@@ -236,8 +244,11 @@ async def set_limits(context: RequestContext, body: LimitsBody) -> web.Response:
         for number, each in enumerate(body.policies)
     )
     barred = (0, 0) if body.barred is None else _cells(body.barred)
-    outcome = await submit(context, SetLimits(_subject(context), policies, barred), body)
-    return empty_response(outcome.index)
+    replica, user_id = context.services.replica, _subject(context)
+    paid_before = paying_users(replica.state, [user_id])
+    outcome = await submit(context, SetLimits(user_id, policies, barred), body)
+    warnings = user_warnings(replica.state, user_id) + exempted_users(replica.state, paid_before)
+    return warnings_response(warnings, outcome.index)
 
 
 def _cells(barred: BarredBody) -> tuple[int, int]:

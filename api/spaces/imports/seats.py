@@ -156,6 +156,11 @@ def _details(
             f"meetings in {before.label} would no longer fit: edit the room itself, to keep or cancel them"
         )
         raise row.error("capacity", "meetings-too-large", detail, before.label)
+    for desk in state.assignments.of_seat(after.space_id, after.seat_id) if after.kind else ():
+        if not state.assignments.is_over(desk, state.now_ms):
+            holder = state.accounts.users[desk.user_id].login
+            detail = f"{before.label} becomes a room, which ends the fixed desk of {holder} for good"
+            ledger.warn(row, "kind", "fixed-desk-ends", detail, before.label)
     return after
 
 

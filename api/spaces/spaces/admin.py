@@ -18,6 +18,7 @@ from msgspec import UNSET, structs
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, require_admin
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.booking.passes.warnings import space_warnings
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, zone_of
 from deskraft.api.core.problems import ApiError
@@ -52,6 +53,7 @@ from deskraft.api.spaces.spaces.schemas import (
     SeatChangeBody,
     SpaceChangeBody,
 )
+from deskraft.api.spaces.spaces.side_effects import SideEffects, ended_assignments, side_effects
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.rooms.limits import shrinks
 from deskraft.statemachine.limits import MAX_AFFECTED, MAX_CELL
@@ -83,7 +85,7 @@ from deskraft.statemachine.spaces.spaces.rules import (
 )
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
-from deskraft.wire.problems import AffectedView
+from deskraft.wire.problems import AffectedView, EndedAssignmentView
 from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChangeView
 from deskraft.wire.tables import ImportView
 
@@ -135,6 +137,7 @@ async def get(context: RequestContext, _: None) -> web.Response:
     if space is None:
         raise ApiError("not-found", "There is no such space.")
     view = _managed_view(space, state, context.identity().user_id)
+    view = structs.replace(view, warnings=space_warnings(state, rules_of(state, space.id)))
     return json_response(view, context.index, extra=(space_etag(view.space, more_seats=view.retired_seats),))
 
 
@@ -305,22 +308,36 @@ async def change_or_preview(
     warning: str = "",
 ) -> web.Response:
     """Execute the command that `make` builds; with `?dry_run=true`, report what it would affect."""
-    if context.query.get("dry_run") == "true":
-        return await _dry_run(context, make, table, warning)
-    outcome = await execute_resolved(
-        context, body, lambda state: _reviewed(context, state, make(state)), "not-found"
+    sets_policy = isinstance(body, SpaceChangeBody) and any(
+        rules is not UNSET for rules in (body.policy, body.group_policies, body.zone_rules)
     )
+    if context.query.get("dry_run") == "true":
+        return await _dry_run(context, make, table, warning, sets_policy=sets_policy)
+    effects = SideEffects([], [])
+
+    def resolve(state: State) -> Command | None:
+        nonlocal effects
+        command = make(state)
+        if _is_admin(context, state):  # the log refuses all others, so spend no time on them
+            effects = side_effects(state, command, sets_policy=sets_policy)
+        return _reviewed(context, state, command)
+
+    outcome = await execute_resolved(context, body, resolve, "not-found")
     if outcome.code == "affected-changed":
         raise _affected(context, make)
-    return _respond(context, outcome, status=status, table=table(), warning=warning)
+    return _respond(context, outcome, status=status, table=table(), warning=warning, effects=effects)
+
+
+def _is_admin(context: RequestContext, state: State) -> bool:
+    caller = state.accounts.users.get(context.identity().user_id)
+    return caller is not None and caller.role == "admin"
 
 
 def _reviewed(context: RequestContext, state: State, command: Command | None) -> Command | None:
     """The command, with a review if finding or settling its bookings would be too much for one log entry."""
     if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats) or state.version < SINCE["Review"]:
         return command
-    caller = state.accounts.users.get(context.identity().user_id)
-    if caller is None or caller.role != "admin":
+    if not _is_admin(context, state):
         return command  # the log refuses it
     touched = _touched(state, command)
     if len(touched) <= MAX_AFFECTED and not _scans_much(state, command):
@@ -339,7 +356,9 @@ def _scans_much(state: State, command: ReviseSpace | PutSeat | ChangeSeats) -> b
     return sum(map(len, seats)) > MAX_SCANNED_SEAT_DAYS or len(set[int]().union(*seats)) > MAX_CHECKED_DAYS
 
 
-async def _dry_run(context: RequestContext, make: Make, table: Account, warning: str) -> web.Response:
+async def _dry_run(
+    context: RequestContext, make: Make, table: Account, warning: str, *, sets_policy: bool
+) -> web.Response:
     state, _user = await require_admin(context)
     command = make(state)
     if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats):
@@ -352,9 +371,10 @@ async def _dry_run(context: RequestContext, make: Make, table: Account, warning:
     if isinstance(command, ChangeSeats) and (code := check_seat_changes(state, command)) is not None:
         raise ApiError(code)
     touched = _touched(state, command)
+    ended, warnings = side_effects(state, command, sets_policy=sets_policy)
     view = SpaceChangeView(
-        True, context.index, space_id, seat_id, revision, len(touched), 0, token_of(touched), _listed(touched, state),
-        table(), warning,
+        True, context.index, space_id, seat_id, revision, len(touched) + len(ended), 0, token_of(touched), _listed(touched, state),
+        table(), warning, ended, warnings,
     )  # fmt: skip
     return json_response(view, context.index)
 
@@ -373,12 +393,13 @@ def _respond(
     status: int = 200,
     table: ImportView | None = None,
     warning: str = "",
+    effects: SideEffects | None = None,
 ) -> web.Response:
-    change = outcome.result
+    change, (ended, warnings) = outcome.result, effects or ([], [])
     if isinstance(change, SpaceChange):
         view = SpaceChangeView(
             False, outcome.index, change.space_id, change.seat_id or None, change.revision, change.affected, change.cancelled,
-            table=table, warning=warning,
+            table=table, warning=warning, assignments=ended, warnings=warnings,
         )  # fmt: skip
         extra = [etag(change.revision)]
         if status == 201:
@@ -396,12 +417,16 @@ def _affected(context: RequestContext, make: Make) -> ApiError:
     state = context.services.replica.state
     command = make(state)
     assert isinstance(command, ReviseSpace | PutSeat | ChangeSeats)
-    return affected_error(state, _touched(state, command))
+    return affected_error(state, _touched(state, command), ended_assignments(state, command))
 
 
-def affected_error(state: State, touched: Sequence[Booking]) -> ApiError:
+def affected_error(
+    state: State, touched: Sequence[Booking], ended: Sequence[EndedAssignmentView] = ()
+) -> ApiError:
     """The refusal that lists the bookings which a change affects, with the token for the consent."""
-    view = AffectedView(len(touched), token_of(touched), state.index, _listed(touched, state))
+    view = AffectedView(
+        len(touched) + len(ended), token_of(touched), state.index, _listed(touched, state), list(ended)
+    )
     return ApiError("affected-changed", extra_fields={"affected": view})
 
 

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.spaces.policy_options import format_warnings
+from deskraft.client.models import PolicyWarning
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -105,17 +107,18 @@ def remove(group_id: str) -> None:
 
 
 def _change(name: str, message: str, explanation: str) -> None:
-    async def work(client: Client, group_id: str, logins: tuple[str, ...]) -> None:
+    async def work(client: Client, group_id: str, logins: tuple[str, ...]) -> list[PolicyWarning]:
         ids = [await client.people.find(each) for each in logins]
         add, remove = (ids, []) if name == "add" else ([], ids)
-        await client.groups.change(group_id, add=add, remove=remove)
+        return await client.groups.change(group_id, add=add, remove=remove)
 
     @click.argument("group_id", metavar="GROUP", type=completion.GROUP)
     @click.argument("logins", nargs=-1, required=True, metavar="WHO…", type=completion.USER)
     @context.writing
     def change(group_id: str, logins: tuple[str, ...]) -> None:
-        context.run(lambda client: work(client, group_id, logins), hints.advise)
-        context.show({"group": group_id, name: logins}, message.format(", ".join(logins), group_id))
+        warnings = context.run(lambda client: work(client, group_id, logins), hints.advise)
+        result = {"group": group_id, name: logins} | ({"warnings": warnings} if warnings else {})
+        context.show(result, message.format(", ".join(logins), group_id), hint=format_warnings(warnings))
 
     change.__doc__ = f"{explanation}\n\n\b\nExample:\n  deskraft group {name} founders ann bob"
     group.command(name)(change)

@@ -7,11 +7,12 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 import click
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from deskraft.client.accounts import Barred, OwnLimits, OwnPolicy
 from deskraft.client.cli import completion, context, hints
-from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS, limit_options
+from deskraft.client.cli.commands.spaces.policy_options import NO_LIMITS, format_warnings, limit_options
+from deskraft.client.models import PolicyWarning
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None) -> None:
     """Give WHO limits of their own in SPACE.
 
-    They replace the group's and the space's limits.
+    They replace the group's and the space's limits, so WHO books without passes unless you give --passes-required.
 
     \b
     Examples:
@@ -71,13 +72,14 @@ def bar(who: str, begins: str | None, ends: str | None, lift: bool) -> None:
 
 
 def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], message: str) -> None:
-    async def work(client: Client) -> OwnLimits:
+    async def work(client: Client) -> tuple[OwnLimits, list[PolicyWarning]]:
         user_id = await client.people.find(who)
         limits = change((await client.people.user(user_id)).limits)
-        await client.people.set_limits(user_id, limits)
-        return limits
+        return limits, await client.people.set_limits(user_id, limits)
 
-    context.show(context.run(work, explain=hints.advise), message)
+    limits, warnings = context.run(work, explain=hints.advise)
+    result = asdict(limits) | {"warnings": warnings} if warnings else limits
+    context.show(result, message, hint=format_warnings(warnings))
 
 
 def _instant(text: str | None) -> datetime:

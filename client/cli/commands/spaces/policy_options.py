@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 import click
 
-from deskraft.client.models import Policy
+from deskraft.client.models import Policy, PolicyWarning
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -46,6 +46,11 @@ def limit_options(command: Command) -> Command:
     return click.option(
         "--one-seat-at-a-time/--many-seats-at-a-time", default=None, help="Seats per person."
     )(command)
+
+
+def format_warnings(warnings: Iterable[PolicyWarning]) -> str:
+    """One line for each warning."""
+    return "\n".join(f"Warning: {warning.detail}" for warning in warnings)
 
 
 def format_policy(policy: Policy) -> str:

@@ -79,13 +79,14 @@ def _describing(command: AnyCommand) -> AnyCommand:
         click.option("--label", help="The name that people see."),
     ):
         command = option(command)
-    return context.everywhere(command)
+    return command
 
 
 @seat.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT_AS_TYPED)
 @_describing
+@context.everywhere
 def add(
     space_id: str,
     seat_id: str,
@@ -124,6 +125,7 @@ def add(
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
 @_describing
+@changing
 def set_seat(
     space_id: str,
     seat_id: str,
@@ -138,6 +140,7 @@ def set_seat(
     offset: tuple[int, int] | None,
     kind: str | None,
     capacity: int | None,
+    **terms: Any,
 ) -> None:
     """Change a seat's details, such as its label or position.
 
@@ -150,16 +153,14 @@ def set_seat(
     """
     given = attributes or None
 
-    async def work(client: Client) -> SpaceChange:
-        premises = client.premises
+    async def change(premises: Premises, how: dict[str, Any]) -> SpaceChange:
         return await premises.revise_seat(
             space_id, seat_id, label=label, zone=zone, attributes=given, place=place,
             fields=await _fields(premises, space_id, fields), floor=floor, turn=turn, size=size, offset=offset,
-            kind=kind, capacity=capacity,
+            kind=kind, capacity=capacity, **how,
         )  # fmt: skip
 
-    change = context.run(work, explain)
-    show_change(change, f"Changed {seat_id}.")
+    carry_out(change, terms, f"Changed {seat_id}.")
 
 
 @seat.command(name="retire")

@@ -1,0 +1,66 @@
+"""What a change of a space does besides affecting bookings: the fixed desks that it ends, and who stops paying."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from deskraft.api.booking.passes.warnings import Warnings, seat_warnings, space_warnings
+from deskraft.api.core.views.assignments import assignment_view
+from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.spaces.inventory.model import ChangeSeats
+from deskraft.statemachine.spaces.spaces.model import PutSeat, ReviseSpace, SeatDetails
+from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.statemachine.state import State
+from deskraft.wire.problems import EndedAssignmentView
+
+
+class SideEffects(NamedTuple):
+    """The fields of that name in the answer to a change."""
+
+    assignments: list[EndedAssignmentView]
+    warnings: Warnings
+
+
+def side_effects(state: State, command: Command | None, *, sets_policy: bool) -> SideEffects:
+    """Of a command that has not been applied to this state. `sets_policy`: the request names a policy or zone rules."""
+    if not isinstance(command, ReviseSpace | PutSeat | ChangeSeats):
+        return SideEffects([], [])
+    if isinstance(command, ReviseSpace):
+        before = rules_of(state, command.space_id)
+        warnings = space_warnings(state, command.rules, before) if sets_policy else []
+    else:
+        warnings = seat_warnings(state, rules_of(state, _space_id(command)), _changed_seats(command))
+    return SideEffects(ended_assignments(state, command), warnings)
+
+
+def ended_assignments(
+    state: State, command: ReviseSpace | PutSeat | ChangeSeats
+) -> list[EndedAssignmentView]:
+    """The current and future fixed desks that `assignments.ending.follow_space` would end after this command."""
+    space_id = _space_id(command)
+    is_retiring = isinstance(command, ReviseSpace) and command.rules.retired
+    lost_seats = {seat.seat_id for seat in _changed_seats(command) if seat.retired or seat.kind == "room"}
+    if not (is_retiring or lost_seats):
+        return []
+    labels = state.spaces.labels_of(state.spaces.by_id[space_id])
+    views = (
+        assignment_view(state, assignment, state.now_ms)
+        for assignment in state.assignments.of_space(space_id)
+        if (is_retiring or assignment.seat_id in lost_seats)
+        and not state.assignments.is_over(assignment, state.now_ms)
+    )
+    return [
+        EndedAssignmentView(view.id, view.seat_id, labels[view.seat_id], view.user, view.first, view.until)
+        for view in views
+    ]
+
+
+def _space_id(command: ReviseSpace | PutSeat | ChangeSeats) -> str:
+    return command.details.space_id if isinstance(command, PutSeat) else command.space_id
+
+
+def _changed_seats(command: Command) -> Sequence[SeatDetails]:
+    if isinstance(command, PutSeat):
+        return (command.details,)
+    return command.changed if isinstance(command, ChangeSeats) else ()

@@ -1,0 +1,139 @@
+"""Nothing becomes free or ends unannounced, and automatic choices are the cheapest."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.api.conftest import expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_passes import GROUPS, Office, office
+
+__all__ = ["office"]
+
+PAYING = {"passes_required": True, "one_seat_at_a_time": True}
+FREE, SEVERAL = "books-without-passes", "several-seats-per-pass"
+
+
+def subjects(response: dict[str, Any]) -> list[tuple[str, str | None]]:
+    return [
+        (
+            warning["code"],
+            (warning["user"] or {}).get("login")
+            or (warning["group"] or {}).get("id")
+            or warning["zone"]
+            or warning["seat_id"],
+        )
+        for warning in response["warnings"]
+    ]
+
+
+async def revise(office: Office, path: str = "", **body: Any) -> list[tuple[str, str | None]]:
+    """The warnings about a change, which its dry run must give too."""
+    preview = await good(await office.node.patch(f"{HQ}{path}?dry_run=true", body, office.admin))
+    response = await good(await office.node.patch(HQ + path, body, office.admin))
+    assert preview["warnings"] == response["warnings"]
+    return subjects(response)
+
+
+async def test_a_change_of_the_rules_names_who_stops_paying(office: Office) -> None:
+    assert await revise(office, policy={"horizon_days": 30}) == [(SEVERAL, None)]
+    assert await revise(office, policy=PAYING) == []
+    assert await revise(office, group_policies=[{"group": "team", "policy": PAYING}]) == []
+    waiver = [{"group": "team", "policy": {"horizon_days": 60}}]
+    assert await revise(office, group_policies=waiver) == [(FREE, "team")]
+    await office.book(2)
+    assert await revise(office, name="Renamed") == []
+    assert subjects(await office.get(HQ, office.admin)) == [(FREE, "team")]
+    assert await revise(office, policy={"passes_required": False}) == [(FREE, None)]
+    assert await revise(office, group_policies=[{"group": "team", "policy": PAYING}]) == []
+    assert await revise(office, group_policies=[]) == [(FREE, "team")]
+
+
+async def test_a_paid_zone_does_not_become_free_unannounced(office: Office) -> None:
+    await office.set(policy={"passes_required": False, "one_seat_at_a_time": True})
+    assert await revise(office, "/seats/A1", zone="attic") == []
+    assert await revise(office, zone_rules=[{"zone": "attic", "groups": [], "passes_required": True}]) == []
+    assert await revise(office, "/seats/A1", zone="") == [(FREE, "A1")]
+    assert await revise(office, zone_rules=[{"zone": "attic", "groups": [], "approval_minutes": 60}]) == [
+        (FREE, "attic")
+    ]
+
+
+async def test_own_limits_and_memberships_name_who_stops_paying(office: Office) -> None:
+    node, path = office.node, f"/api/v1/admin/users/{office.alice_id}/limits"
+
+    def own(policy: dict[str, Any]) -> dict[str, Any]:
+        return {"policies": [{"space_id": "hq", "policy": policy}]}
+
+    assert subjects(await office.post(path, own({"horizon_days": 60}))) == [(FREE, "alice")]
+    assert await revise(office, policy=PAYING) == [(FREE, "alice")]
+    assert subjects(await office.post(path, own({"passes_required": True}))) == [(SEVERAL, "alice")]
+    assert (await node.post(path, own(PAYING), office.admin)).status == 204
+    await office.post(GROUPS, {"id": "flat", "name": "Flat rate"}, status=201)
+    await office.set(group_policies=[{"group": "flat", "policy": {}}])
+    joined = await office.post(f"{GROUPS}/flat/members", {"add": [office.alice_id, office.bob_id]})
+    assert subjects(joined) == [(FREE, "bob")]
+    assert subjects(await office.post(path, {})) == [(FREE, "alice")]
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "body", "seats"),
+    [
+        ("patch", "/seats/A1", {"retired": True}, ["A1"]),
+        ("patch", "/seats/A2", {"kind": "room", "capacity": 4}, ["A2"]),
+        ("patch", "/seats/A1", {"label": "Window"}, []),
+        ("post", "/seat-changes", {"change": [{"id": "A1", "kind": "room", "capacity": 4}]}, ["A1"]),
+        ("patch", "", {"retired": True}, ["A1", "A2"]),
+    ],
+)
+async def test_a_dry_run_lists_the_fixed_desks_that_end(office: Office, method, path, body, seats) -> None:
+    for seat, user_id, days in (("A1", office.alice_id, 0), ("A2", office.bob_id, 9)):
+        desk = {"seat_id": seat, "user_id": user_id, "from": office.day(days)}
+        await office.post("/api/v1/spaces/hq/assignments", desk, status=201)
+    send, state = getattr(office.node, method), office.node.replica.state
+    before = set(state.assignments.by_id)
+    preview = await good(await send(f"{HQ}{path}?dry_run=true", body, office.admin))
+    assert (preview["affected"], [desk["seat_id"] for desk in preview["assignments"]]) == (len(seats), seats)
+    await good(await send(HQ + path, body | {"affected_token": preview["token"]}, office.admin))
+    store = state.assignments
+    remaining = {desk.id for desk in store.of_space("hq") if not store.is_over(desk, state.now_ms)}
+    assert before - remaining == {desk["id"] for desk in preview["assignments"]}
+
+
+async def test_the_review_of_bookings_lists_fixed_desks_too(office: Office) -> None:
+    await office.grant(1)
+    await office.book(2)
+    desk = {"seat_id": "A1", "user_id": office.bob_id, "from": office.day(5)}
+    await office.post("/api/v1/spaces/hq/assignments", desk, status=201)
+    response = await office.node.patch(f"{HQ}/seats/A1", {"retired": True}, office.admin)
+    affected = (await expect_problem(response, 409, "affected-changed"))["affected"]
+    assert (affected["count"], affected["assignments"][0]["user"]["login"]) == (2, "bob")
+
+
+async def test_suggestions_spend_no_pass_while_a_free_seat_is_empty(office: Office) -> None:
+    async def offered(path: str, days: int) -> list[str]:
+        response = await office.get(f"/api/v1/{path}?space_id=hq&date={office.day(days)}&time=15:00")
+        return [item["seat_id"] for item in response["items"]]
+
+    await revise(office, "/seats/A1", zone="attic")
+    await office.set(
+        policy={"passes_required": False},
+        zone_rules=[{"zone": "attic", "groups": [], "passes_required": True}],
+    )
+    await office.grant(5)
+    await office.book(2)
+    await office.book(3)
+    assert await offered("suggestions", 4) == ["A2", "A3", "B1", "A1"]
+    assert (await offered("suggestions", 3))[0] == "A1"  # her usual desk, on a date that is paid already
+    await revise(office, "/seats/A2", kind="room", capacity=2, zone="attic")
+    await revise(office, "/seats/A3", kind="room", capacity=8)
+    await office.grant(5, unit="room_hour")
+    assert await offered("rooms", 4) == ["A3", "A2"]
+
+
+async def test_members_hear_of_a_grant_to_their_group(office: Office) -> None:
+    await office.grant(3, group_id="team")
+    for token, count in ((office.alice, 1), (await office.node.user("carol"), 0)):
+        assert len((await office.get("/api/v1/events?after=0&type=deskraft.passes", token))["items"]) == count
