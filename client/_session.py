@@ -202,11 +202,13 @@ class BaseClient:
         query: dict[str, str] | None = None,
         if_match: str = "",
         key: str | None = None,
+        outside_seconds: float = 0.0,
     ) -> T:
         """Send one authenticated request with any method; the basis of call groups such as `premises`. None sends no body."""
         encoded = None if body is None else msgspec.json.encode(body)
         call = Call(
-            method, path, query or {}, encoded, None if method == "GET" else key or self.make_key(), if_match=if_match
+            method, path, query or {}, encoded, None if method == "GET" else key or self.make_key(), if_match=if_match,
+            outside_seconds=outside_seconds,
         )  # fmt: skip
         return decoded(await self._decided(call, signed=True), kind)
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from urllib.parse import quote
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.admin.table_files import ReadOptions, table_body
+from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import Imported
 from deskraft.wire.passes import BalancesView, CostView, LedgerLineView, LedgerView, PassesView, PassUnit
 
@@ -138,7 +138,13 @@ class Passes:
         """Set balances from a table like that of `export("balances")`: all rows or none. Raises Refused: "import-refused"."""
         query = {"dry_run": "true"} if dry_run else None
         return await self._client.send(
-            "POST", _ALL + "/import", table_body(table, options), Imported, query=query, key=key
+            "POST",
+            _ALL + "/import",
+            table_body(table, options),
+            Imported,
+            query=query,
+            key=key,
+            outside_seconds=READING_SECONDS,
         )
 
 

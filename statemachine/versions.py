@@ -226,6 +226,7 @@ SINCE: dict[str, int] = {
     "BookSeries.invitations": 3,
     "BookSeries.subject": 3,
     "ImportBookings.meetings": 3,
+    "ImportBookings.paid": 4,
     "SetAttendees": 3,
     "DeclineMeeting": 3,
     "DeclineAsGuest": 3,

@@ -29,7 +29,7 @@ FORMAT = choice("format", ("json", "csv", "xlsx"), "`json` when left out.")
 DELIMITER = choice(
     "delimiter",
     ("comma", "semicolon"),
-    "Of CSV; `comma` when left out. Russian and German Excel expect `semicolon`.",
+    "Of CSV; `comma` when left out. Russian and German Excel expect `semicolon`, which comes with decimal commas.",
 )
 
 _CELL_START = r"(^|[,;\t\r\n])"
@@ -54,6 +54,13 @@ def wants_table(context: HttpContext) -> bool:
     return context.query.get("format") in ("csv", "xlsx")
 
 
+def _csv_cell(value: object, delimiter: str) -> object:
+    """Spreadsheets that split at semicolons take a point for a separator of thousands, or for a date."""
+    if isinstance(value, float) and delimiter == ";":
+        return str(value).replace(".", ",")
+    return with_guards(value) if isinstance(value, str) else value
+
+
 async def table_response(
     context: HttpContext, name: str, columns: Sequence[str], rows: Iterable[Iterable[Any]]
 ) -> web.Response:
@@ -63,10 +70,11 @@ async def table_response(
         body, media_type, name = await asyncio.to_thread(workbook_of, table), XLSX_TYPE, f"{name}.xlsx"
     else:
         out = io.StringIO()
-        writer = csv.writer(out, delimiter=";" if context.query.get("delimiter") == "semicolon" else ",")
+        delimiter = ";" if context.query.get("delimiter") == "semicolon" else ","
+        writer = csv.writer(out, delimiter=delimiter)
         writer.writerow(columns)
         async for row in paced(rows):
-            writer.writerow([with_guards(value) if isinstance(value, str) else value for value in row])
+            writer.writerow([_csv_cell(value, delimiter) for value in row])
         body, media_type, name = out.getvalue().encode(), f"{CSV_TYPE}; charset=utf-8", f"{name}.csv"
     disposition = (("Content-Disposition", f'attachment; filename="{name}"'),)
     answer = content_response(body, media_type, context.index, extra=disposition)

@@ -19,7 +19,7 @@ from urllib.parse import quote
 from msgspec import Struct
 
 from deskraft.client._blocking import Blocking, call
-from deskraft.client.admin.table_files import ReadOptions, table_body
+from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import DayPart, GroupPolicy, Hours, Outage, Policy, SeatField, ZoneRules
 from deskraft.wire import spaces
 
@@ -349,7 +349,14 @@ class Premises:
         body |= {"reason": reason, "affected_token": agreed.token, "if_affected": agreed.if_affected}
         query = {"dry_run": "true"} if dry_run else None
         return await self._client.send(
-            method, path, body, SpaceChange, query=query, if_match=if_match, key=key
+            method,
+            path,
+            body,
+            SpaceChange,
+            query=query,
+            if_match=if_match,
+            key=key,
+            outside_seconds=READING_SECONDS if "file" in body else 0.0,
         )
 
 

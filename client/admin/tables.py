@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from deskraft.client.admin.import_jobs import ImportJobs, Progress, is_large, needs_job
-from deskraft.client.admin.table_files import ReadOptions, options_body, table_body
+from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, options_body, table_body
 from deskraft.client.errors import Refused
 from deskraft.client.models import Holidays, Imported
 
@@ -27,9 +27,10 @@ class Tables(ImportJobs):
         options: ReadOptions | None = None,
         history: bool = False,
         progress: Progress | None = None,
+        paid: bool = False,
     ) -> Imported:
         """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id`: whose seats and bookings they are, whatever
-        the table says. `history`: also import the bookings that have begun.
+        the table says. `history`: also import the bookings that have begun. `paid`: the bookings spend no passes.
 
         Up to 1,000 rows and 1 MiB are imported all or none. A larger table, except of assignments, becomes a job, which is validated
         whole and then applied in parts;
@@ -43,13 +44,21 @@ class Tables(ImportJobs):
             terms["space_id"] = space_id
         if history:
             terms["history"] = True
+        if paid:
+            terms["paid"] = True
         data = csv.encode() if isinstance(csv, str) else csv
         has_jobs = what != "assignments"
         if not (has_jobs and is_large(data)):
             query = {"dry_run": "true"} if dry_run else None
             try:
                 found = await self.send(
-                    "POST", _IMPORT, terms | table_body(csv, options), Imported, query=query, key=key
+                    "POST",
+                    _IMPORT,
+                    terms | table_body(csv, options),
+                    Imported,
+                    query=query,
+                    key=key,
+                    outside_seconds=READING_SECONDS,
                 )
                 if not (has_jobs and needs_job(found.lines)):
                     return found

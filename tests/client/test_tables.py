@@ -85,7 +85,26 @@ def test_lines_that_are_wrong_are_told(deskraft: Shell, node: FakeNode, tmp_path
         assert result.exit_code == 1
         assert "line 3: hq has no seat A9" in result.stderr
     answer = deskraft("import", "seats", str(file), "--json")
-    assert json.loads(answer.stdout)["lines"] == WRONG
+    assert json.loads(answer.stdout)["lines"] == [WRONG[0] | {"question": "", "choices": []}]
+
+
+def test_a_question_is_asked_on_a_terminal_and_printed_elsewhere(
+    deskraft: Shell, node: FakeNode, tmp_path: Path, monkeypatch
+) -> None:
+    file = tmp_path / "a.csv"
+    file.write_text("desk,zone\nLoft,\n", encoding="utf-8")
+    asking = problem(
+        422, "import-refused", lines=[WRONG[0] | {"question": "line-2", "choices": ["skip", "data"]}]
+    )
+    node.on(IMPORT, asking)
+    assert "[--answer line-2=skip|data]" in deskraft("import", "seats", str(file)).stderr
+    node.on(IMPORT, ok(NOTHING))
+    assert deskraft("import", "bookings", str(file), "--answer", "line-2=data", "--paid").exit_code == 0
+    assert {"answers": {"line-2": "data"}, "paid": True}.items() <= node.asked(IMPORT)[-1].body.items()
+    node.on(IMPORT, asking, ok(NOTHING))
+    monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.can_prompt", bool)
+    assert deskraft("import", "seats", str(file), input="skip\n").exit_code == 0
+    assert node.asked(IMPORT)[-1].body["answers"] == {"line-2": "skip"}
 
 
 def test_a_table_is_exported(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import re
 
 from aiohttp import web
+from msgspec.structs import replace
 
 from deskraft.api.auth.handlers import error_of, require_admin
 from deskraft.api.auth.login_names import canonical_login
@@ -13,14 +14,24 @@ from deskraft.api.booking.passes.amounts import lot_of, stored_amount
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.spaces.imports.plans import Ledger
-from deskraft.api.spaces.imports.reader.errors import shortened
+from deskraft.api.spaces.imports.plans import Ledger, reason_to_skip
+from deskraft.api.spaces.imports.reader.columns import remark_of
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.api.spaces.imports.routes import TableRefusedError, read_table
 from deskraft.api.spaces.imports.schemas import MAX_IMPORT_BYTES, BalancesBody
 from deskraft.api.spaces.spaces.admin import DRY_RUN
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Unit, in_units
+from deskraft.statemachine.booking.passes.model import (
+    UNITS,
+    AccountKey,
+    Adjustment,
+    AdjustPasses,
+    Lot,
+    Unit,
+    in_units,
+)
 from deskraft.statemachine.booking.passes.rules import adjust
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.context import ApplyContext
@@ -29,6 +40,14 @@ from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED
 from deskraft.statemachine.state import State
 from deskraft.wire.names import NameIndex
 from deskraft.wire.tables import ImportView, RowView
+
+_AMOUNT_FIELDS = {
+    "amount": None,
+    "desk_days": "day",
+    "room_hours": "room_hour",
+}  # and the unit that each implies
+# Exactly three decimals may be a separator of thousands.
+_QUANTITY = re.compile(r"(?P<number>\d{1,9}(?:[.,](?!\d{3}(?!\d))\d{0,20})?|[.,]\d{1,2}) ?(?P<unit>\D*)")
 
 ROUTES = Routes()
 
@@ -39,16 +58,19 @@ ROUTES = Routes()
     {200: ImportView},
     body=BalancesBody,
     max_body_bytes=MAX_IMPORT_BYTES,
+    outside_seconds=MAX_WORKBOOK_SECONDS,
     query=(DRY_RUN,),
     problems=("forbidden", "import-refused", "no-room"),
     example={"csv": "login,unit,amount\nada,day,10\n"},
 )
 async def import_balances(context: RequestContext, body: BalancesBody) -> web.Response:
-    """Imports all rows or none, up to 1,000. Each row sets what a holder has with that expiry; the ledger gets the difference."""
+    """Imports all rows or none, up to 1,000. Each row sets what a holder has with that expiry; the ledger gets the difference.
+    Passes that were spent since the same amount was set are refilled only with the answer `spent-passes: refill`.
+    """
     _, actor = await require_admin(context)
     dry_run = context.query.get("dry_run") == "true"
     try:
-        table, rows = await read_table(body, "passes")
+        table, rows = await read_table(context, body, "passes")
     except TableRefusedError as refusal:
         if not dry_run:
             raise
@@ -90,27 +112,82 @@ def _plan(state: State, rows: list[Row]) -> tuple[list[Adjustment], Ledger]:
     lines: dict[tuple[AccountKey, int], int] = {}
 
     def take(row: Row) -> None:
-        key = AccountKey(*_holder(state, groups, row), _unit(row))
-        expires_on, _ = row.when("expires_on")
-        if row.get("expires_on") and expires_on is None:
-            raise row.invalid_time("expires_on")
-        lot = lot_of(state, _amount(row, key.unit), expires_on)
-        if (line := lines.setdefault((key, lot.expires_on), row.line)) != row.line:
-            raise row.error(
-                "amount", "passes-twice", f"line {line} has the same holder, unit and expiry", str(line)
+        columns = [name for name in _AMOUNT_FIELDS if row.get(name) and not meaning("holder", row.get(name))]
+        if reason := reason_to_skip(row) or ("" if columns else "vacant"):
+            ledger.skip(row, reason)
+            return
+        holder, expires_on = _holder(state, groups, row), row.last_day("expires_on")
+        ledger.extra_rows += len(columns) - 1
+        for column in columns:
+            unit, amount = _quantity(row, column)
+            key, lot = AccountKey(*holder, unit), lot_of(state, amount, expires_on)
+            if (key, lot.expires_on) in lines:
+                line = lines[key, lot.expires_on]
+                raise row.error(
+                    column, "passes-twice", f"line {line} has the same holder, unit and expiry", str(line)
+                )
+            lines[key, lot.expires_on] = row.line
+            left = _amount_left(state, key, lot)
+            if lot.amount > left:
+                lot = _refilled(state, row, ledger, key, lot, left)
+            items.append(Adjustment("set", key, lot))
+            values = {
+                "login": row.get("login"),
+                "group": key.group_id,
+                "unit": unit,
+                "amount": str(in_units(unit, lot.amount)),
+                "expires_on": str(expires_on or ""),
+            }
+            before = {"amount": str(in_units(unit, left))} if 0 < left != lot.amount else {}
+            ledger.sent.append(
+                RowView(row.line, "", {name: text for name, text in values.items() if text}, before=before)
             )
-        items.append(Adjustment("set", key, lot))
-        values = {
-            "login": row.get("login"),
-            "group": key.group_id,
-            "unit": key.unit,
-            "amount": str(in_units(key.unit, lot.amount)),
-            "expires_on": str(expires_on or ""),
-        }
-        ledger.sent.append(RowView(row.line, "", {name: text for name, text in values.items() if text}))
 
     ledger.read(rows, take)
     return items, ledger
+
+
+def _amount_left(state: State, key: AccountKey, lot: Lot) -> int:
+    account = state.passes.accounts.get(key)
+    return sum(held.amount for held in (account.lots if account else ()) if held.expires_on == lot.expires_on)
+
+
+def _spent_since_grant(state: State, key: AccountKey, lot: Lot) -> int:
+    """What has been spent of a lot since staff last changed it. The account's total, if the ledger no longer reaches back."""
+    account, spent = state.passes.accounts.get(key), 0
+    if account is None or account.spent <= 0:
+        return 0
+    granted = 0
+    for number in reversed(state.passes.lines_of.get((key.user_id, key.group_id), {})):
+        line = state.passes.ledger[number]
+        if line.key == key and line.kind == "granted":
+            granted += line.amount
+        if line.key == key and line.expires_on == lot.expires_on:
+            if line.kind in ("granted", "corrected"):
+                return spent
+            spent -= line.amount * (line.kind != "expired")
+    return spent or (account.spent if granted < account.granted else 0)
+
+
+def _refilled(state: State, row: Row, ledger: Ledger, key: AccountKey, lot: Lot, left: int) -> Lot:
+    """The lot for a row that raises a balance. One that only repeats the balance from before some bookings is not applied unasked."""
+    spent = _spent_since_grant(state, key, lot)
+    if spent <= 0:
+        return lot
+    answer = row.answer("spent-passes")
+    refills = answer == "refill" or (answer != "keep" and lot.amount != left + spent)
+    holder = row.get("login") or row.get("group")
+    now, used, wanted = (in_units(key.unit, amount) for amount in (left, spent, lot.amount))
+    if refills:
+        detail = f"{holder} has spent {used}, and the balance rises from {now} to {wanted}"
+        warning = row.error("", "passes-refilled", detail, holder).asking("spent-passes", "refill", "keep")
+    else:
+        detail = f"{holder} has spent {used}, so the balance stays at {now} instead of {wanted}"
+        warning = row.error("", "passes-not-refilled", detail, holder).asking(
+            "spent-passes", "keep", "refill"
+        )
+    ledger.warnings.append(warning.view())
+    return lot if refills else replace(lot, amount=left)
 
 
 def _holder(state: State, groups: NameIndex, row: Row) -> tuple[str, str]:
@@ -132,20 +209,34 @@ def _holder(state: State, groups: NameIndex, row: Row) -> tuple[str, str]:
     return user.id, ""
 
 
-def _unit(row: Row) -> Unit:
-    word = meaning("pass_unit", row.get("unit")) if row.get("unit") else "day"
-    if word is None:
+def _quantity(row: Row, column: str) -> tuple[Unit, int]:
+    """The unit and the stored amount. The heading, the column `unit` and the cell itself may each name the unit."""
+    match = _QUANTITY.fullmatch(row.get(column))
+    if match is None or (match["unit"] and meaning("pass_unit", match["unit"]) is None):
+        raise _invalid_amount(row, column)
+    if row.get("unit") and meaning("pass_unit", row.get("unit")) is None:
         raise row.error(
             "unit", "invalid-unit", f"{shortened(row.get('unit'))!r} is neither day nor room_hour"
         )
-    return "day" if word == "day" else "room_hour"
+    remark = remark_of(row.table.heading(column))
+    units = {meaning("pass_unit", text) for text in (match["unit"], row.get("unit"), remark)} | {
+        _AMOUNT_FIELDS[column]
+    }
+    units.discard(None)
+    if len(units) > 1:
+        raise row.error(column, "units-differ", "the row names both days and hours for this amount")
+    if remark and not units:
+        if row.answer("unit") not in UNITS:
+            detail = f"{remark!r} is neither days nor hours: choose the unit of this column"
+            raise row.error(column, "ambiguous-unit", detail, remark).asking("unit", *UNITS)
+        units = {row.answer("unit")}
+    unit: Unit = "room_hour" if "room_hour" in units else "day"
+    try:
+        return unit, stored_amount(unit, float(match["number"].replace(",", ".")))
+    except ValueError:
+        raise _invalid_amount(row, column) from None
 
 
-def _amount(row: Row, unit: Unit) -> int:
-    text = row.get("amount").replace(",", ".")
-    # Three decimals may be a separator of thousands.
-    if text.replace(".", "", 1).isdecimal() and len(text.partition(".")[2]) != 3:
-        with suppress(ValueError):
-            return stored_amount(unit, float(text))
-    detail = f"{shortened(row.get('amount'))!r} is not a number of whole days, or of hours such as 1.5"
-    raise row.error("amount", "invalid-amount", detail)
+def _invalid_amount(row: Row, column: str) -> LineError:
+    detail = f"{shortened(row.get(column))!r} is not a number of whole days, or of hours such as 1.5"
+    return row.error(column, "invalid-amount", detail)

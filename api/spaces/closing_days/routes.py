@@ -25,6 +25,7 @@ from deskraft.api.spaces.closing_days.public_holidays import (
 )
 from deskraft.api.spaces.imports.closures import plan_closures
 from deskraft.api.spaces.imports.plans import Ledger
+from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
 from deskraft.api.spaces.imports.routes import TableRefusedError, read_table
 from deskraft.api.spaces.imports.schemas import MAX_IMPORT_BYTES, ClosuresBody
 from deskraft.api.spaces.spaces.admin import CHANGE_PROBLEMS, DRY_RUN, shape
@@ -69,6 +70,7 @@ def _parse_year(text: str) -> int:
     {200: SpaceChangeView},
     body=ClosuresBody,
     max_body_bytes=MAX_IMPORT_BYTES,
+    outside_seconds=MAX_WORKBOOK_SECONDS,
     query=(DRY_RUN,),
     problems=("import-refused", *CHANGE_PROBLEMS),
     matched=True,
@@ -105,7 +107,7 @@ def _with_holidays(days: HolidayYear, now_cell: int) -> Change:
 
 
 async def _close_by_table(context: RequestContext, body: ClosuresBody) -> web.Response:
-    table, rows = await read_table(body, "closures")
+    table, rows = await read_table(context, body, "closures")
     ledger = Ledger()
 
     def change(space: Space, rules: SpaceRules) -> tuple[dict[str, Any], SpaceRules]:

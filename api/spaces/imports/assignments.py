@@ -13,14 +13,16 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.assignments import assignment_view, date_text, weekday_names
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.api.spaces.imports.directory import Directory
-from deskraft.api.spaces.imports.plans import Ledger, Plan
+from deskraft.api.spaces.imports.plans import Ledger, Plan, reason_to_skip
 from deskraft.api.spaces.imports.reader.errors import shortened
 from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.api.spaces.imports.reader.times import parse
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.booking.assignments import days
 from deskraft.statemachine.booking.assignments.model import (
     EVERY_WEEKDAY,
     NO_END,
+    Assignment,
     AssignmentZone,
     DayRanges,
     ImportAssignments,
@@ -65,29 +67,57 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
     def take(row: Row) -> None:
         space = directory.space(state, row)
         today = local_date(space, now_ms // CELL_MS).toordinal()
-        last = _day(row, "until") or NO_END
-        if last < today or row.get("status").lower() == "ended":
-            ledger.skip(row, "past")
-            return
+        until = row.last_day("until")
+        last = NO_END if until is None else until.toordinal()
         seat_id = directory.seat_id(state, space, row, row.get("seat"))
+        user = directory.user(state, row.get("login"))
+        reaching = (
+            state.assignments.reaching(space.id, seat_id, now_ms // CELL_MS) if seat_id and user else ()
+        )
+        stored = [assignment for assignment in reaching if user and assignment.user_id == user.id]
+        is_vacant = not row.get("login") or (user is None and meaning("holder", row.get("login")))
+        reason = (
+            "past" if last < today else "vacant" if is_vacant or not row.get("seat") else reason_to_skip(row)
+        )
+        if reason:
+            ledger.skip(row, "past" if reason == "ended" else reason)
+            if any(_is_meant(row, assignment) and assignment.last_day >= today for assignment in stored):
+                detail = f"{row.get('login')} keeps {seat_id}: an import does not end a fixed desk"
+                ledger.warn(
+                    row,
+                    "until" if reason == "past" else "status",
+                    "assignment-not-ended",
+                    detail,
+                    row.get("login"),
+                )
+            return
         if seat_id is None:
             raise row.error("seat", "unknown-seat", f"there is no seat {shortened(row.get('seat'))}")
-        user = directory.user(state, row.get("login"))
         if user is None:
             raise row.error("login", "user-not-found", f"no user has the login {shortened(row.get('login'))}")
-        begun = (
-            each.first_day
-            for each in state.assignments.reaching(space.id, seat_id, now_ms // CELL_MS)
-            if each.user_id == user.id
+        first = (
+            row.day("from").toordinal()
+            if row.get("from")
+            else min([today, *(assignment.first_day for assignment in stored)])
         )
-        first = _day(row, "from") or min([today, *begun])
         if last < first:
             raise row.error("until", "ends-before-start", "the last date is before the first")
         released = days.within(_released(row), max(first, today), last)
         new = NewAssignment(uuid7(now_ms), space.id, seat_id, user.id, first, last, _weekdays(row), released)
         items.append(new)
-        if (stored := state.assignments.by_id.get(row.metadata.get("id", ""))) and stored.seat_id == seat_id:
-            ledger.match_metadata(id=stored.id)
+        terms = first, last, new.weekdays
+        same = next((old for old in stored if (old.first_day, old.last_day, old.weekdays) == terms), None)
+        if same is not None:
+            ledger.match_metadata(id=same.id)
+            if "released" in row.cells and released != days.within(same.released, max(first, today), last):
+                detail = "the fixed desk exists already, and an import does not change the days that are given away"
+                ledger.warn(row, "released", "assignment-not-changed", detail)
+        if released != _released(row):
+            ledger.warn(
+                row, "released", "releases-ignored", "only coming days of the fixed desk can be given away"
+            )
+        if directory.is_overridden(state, row):
+            ledger.ignore(row, "space")
         spaces[space.id] = space
         values = {
             "space": space.id,
@@ -107,14 +137,12 @@ def plan_assignments(state: State, rows: Iterable[Row], directory: Directory, no
     )
 
 
-def _day(row: Row, name: str) -> int | None:
-    if not row.get(name):
-        return None
-    day, clock = row.when(name)
-    if day is None or (clock is not None and clock.elapsed):
-        detail = f"{shortened(row.get(name))!r} is not a date without a time, such as 2026-12-01"
-        raise row.error(name, "invalid-date", detail)
-    return day.toordinal()
+def _is_meant(row: Row, assignment: Assignment) -> bool:
+    """Whether a skipped row is about this assignment, rather than an earlier one of the same person and seat."""
+    if "id" in row.metadata:
+        return row.metadata["id"] == assignment.id
+    written = parse(row.get("from"))
+    return written is None or date.fromordinal(assignment.first_day) in written.dates.values()
 
 
 def _weekdays(row: Row) -> int:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, date, datetime, timedelta, tzinfo
 from typing import get_args
 
@@ -18,7 +20,8 @@ from deskraft.api.core.local_time import (
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.serializers import Status
-from deskraft.api.spaces.imports import attendees
+from deskraft.api.spaces.imports import attendees, whole_days
+from deskraft.api.spaces.imports.booking_warnings import NAME_FIELDS, check_corrections, check_names
 from deskraft.api.spaces.imports.directory import Directory, user_by_login
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened
@@ -26,9 +29,9 @@ from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.times import Clock, parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.booking.bookings.history import is_checked_in
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.limits import MAX_BOOKING_SLOTS, MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.record import CELL_SECONDS, CELLS_PER_DAY
@@ -49,10 +52,12 @@ def plan_bookings(
     directory: Directory,
     now_ms: int,
     take_past: Callable[[Row, datetime, Ledger], None] | None = None,
+    *,
+    paid: bool = False,
 ) -> Plan:
     """Rows that are not confirmed or have begun are skipped, whatever else is wrong with them.
 
-    With `take_past`, confirmed rows that have begun go there instead, each with its start.
+    With `take_past`, confirmed rows that have begun go there instead, each with its start. `paid` bookings spend no passes.
     """
     ledger = Ledger()
     items: list[BookFor] = []
@@ -62,7 +67,24 @@ def plan_bookings(
         status = status_of(row)
         if status not in (None, "confirmed") and not (take_past and status == "completed"):
             ledger.skip(row, "past" if status == "completed" else status or "")
-            return
+            if status in ("cancelled", "declined", "released"):
+                _warn_if_live(state, row, directory, ledger)
+        elif _is_gap(state, row, directory):
+            ledger.skip(row, "vacant")
+        else:
+            days = _timed_rows(state, row, directory)
+            if days[0] is not row:
+                ledger.omissions.add(
+                    "whole-day",
+                    row.line,
+                    " ".join(filter(None, map(row.get, ("seat", "date", "starts", "end_date", "ends")))),
+                )
+                ledger.ignore(row, "timezone")
+            ledger.extra_rows += len(days) - 1
+            for day in days:
+                take_timed(day, status)
+
+    def take_timed(row: Row, status: str | None) -> None:
         starts = start_of(row)
         has_begun = _has_begun(state, row, directory, starts, now_ms)
         if (has_begun and take_past is None) or (not has_begun and status == "completed"):
@@ -75,9 +97,18 @@ def plan_bookings(
             )
         if has_begun and take_past is not None:
             take_past(row, starts, ledger)
+        elif _is_vacant(state, row, directory):
+            ledger.skip(row, "vacant")
+            return
         elif (found := _booking(state, row, directory, starts, ledger, now_ms)) is not None:
-            items.append(found[0])
+            item = found[0]
+            items.append(item)
             meetings.extend(filter(None, found[1:]))
+            if not paid and Tariff(state, item.user_id, item.want.space_id).unit_of(item.want.seat_id):
+                ledger.omissions.add("passes-charged", row.line, state.accounts.users[item.user_id].login)
+        _warn_of_spare_times(row, starts, ledger)
+        if directory.is_overridden(state, row):
+            ledger.ignore(row, "space")
 
     for row in rows:
         errors = len(ledger.errors)
@@ -85,7 +116,7 @@ def plan_bookings(
         if len(ledger.errors) > errors and take_past is None and _is_past_in_any_reading(row, now_ms):
             del ledger.errors[errors:]
             ledger.skip(row, "past")
-    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings)), ledger)
+    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings), paid=paid), ledger)
 
 
 def status_of(row: Row) -> str | None:
@@ -123,7 +154,7 @@ def end_of(row: Row, starts: datetime) -> datetime:
         if clock is None and (times := split_range(row.get("time"))):
             clock = row.when("time", times[1])[1]
         clock = clock or clock_of_date
-        if clock is None and "ends" in row.table.header.fields:
+        if clock is None and ("ends" in row.table.header.fields or day is None):
             raise row.invalid_time("ends")
     if day is None and clock is not None:
         day = starts.date() + _DAY * (not clock.elapsed)  # "until 00:00" is the end of that day
@@ -165,6 +196,76 @@ def note_of(row: Row, ledger: Ledger) -> str:
         row, "note", "note-shortened", f"the note is cut to {MAX_NOTE_CHARS} characters", str(MAX_NOTE_CHARS)
     )
     return note[: MAX_NOTE_CHARS - 1] + "…"
+
+
+def _is_vacant(state: State, row: Row, directory: Directory) -> bool:
+    """Whether the table has a column for people, and the row has none in it."""
+    names = [row.get(name) for name in NAME_FIELDS if name in row.table.header.fields]
+    return bool(names) and not any(
+        text
+        and (not meaning("holder", text) or directory.user(state, text) or text == row.get("guest") != "-")
+        for text in names
+    )
+
+
+def _is_gap(state: State, row: Row, directory: Directory) -> bool:
+    """Whether a row lacks its seat or date, and is to be skipped for that. Raises `LineError`."""
+    has_date = bool(row.get("date")) or ("date" not in row.table.header.fields and bool(row.get("starts")))
+    if not has_date and (written := parse(row.get("starts"), row.get("created"))):
+        has_date = bool(written.dates)
+    if row.get("seat") and has_date:
+        return False
+    name = "date" if row.get("seat") else "seat"
+    if _is_vacant(state, row, directory) or row.answer(f"blank-{name}") == "skip":
+        return True
+    if name not in row.table.header.fields or (
+        name == "date" and row.get("starts") and not parse(row.get("starts"))
+    ):
+        return False
+    error = (
+        row.invalid_time(name) if name == "date" else row.error(name, "missing-value", "the seat is missing")
+    )
+    raise error.asking(f"blank-{name}", "above", "skip")
+
+
+def _timed_rows(state: State, row: Row, directory: Directory) -> list[Row]:
+    dates = whole_days.dates_of(row)
+    return [row] if dates is None else whole_days.rows_of(state, directory.space(state, row), row, *dates)
+
+
+def _warn_of_spare_times(row: Row, starts: datetime, ledger: Ledger) -> None:
+    """Report the cells without which the row has the same start and end."""
+    written = parse(row.get("date"), row.get("created"))
+    if row.get("date") and (written is None or starts.date() not in written.dates.values()):
+        detail = f"the start has a date of its own, so {row.get('date')} has no effect"
+        ledger.warn(row, "date", "date-ignored", detail)
+    for name in filter(row.get, ("end_date", "time", "timezone")):
+        without = replace(row, cells={**row.cells, name: ""})
+        with suppress(LineError):
+            ends = end_of(row, starts)
+            if (start_of(without), end_of(without, starts)) == (starts, ends) and row.get(name) != str(
+                ends.date()
+            ):
+                ledger.ignore(row, name)
+
+
+def _warn_if_live(state: State, row: Row, directory: Directory, ledger: Ledger) -> None:
+    """The row is cancelled, but an import cancels nothing."""
+    with suppress(LineError):
+        space = directory.space(state, row)
+        seat = seat_name(space.id, directory.seat_id(state, space, row, row.get("seat")) or "")
+        for day in _timed_rows(state, row, directory):
+            starts = start_of(day)
+            cells = cell_of(space, day, "starts", starts), cell_of(space, day, "ends", end_of(day, starts))
+            stored = stored_booking(state, seat, *cells, owner_of(state, day, directory)[0], day)
+            if stored is not None and row.metadata.get("id", stored.id) == stored.id:
+                ledger.warn(
+                    row,
+                    "status",
+                    "booking-not-cancelled",
+                    "the booking exists, and an import does not cancel it",
+                )
+                return
 
 
 def _word(row: Row, name: str) -> str | None:
@@ -226,25 +327,24 @@ def _booking(
     if seat_id is None:
         raise row.error("seat", "unknown-seat", f"{space.id} has no seat {row.get('seat')[:100]}")
     user, guest = owner_of(state, row, directory)
+    check_names(state, row, directory, ledger, user, guest)
     note = note_of(row, ledger)
-    if (written := parse(row.get("date"))) and written.dates and starts.date() not in written.dates.values():
-        ledger.warn(
-            row,
-            "date",
-            "date-ignored",
-            f"the start has a date of its own, so {row.get('date')} has no effect",
-        )
     values = {
         "space": space.id, "seat": seat_id, "starts": local_text(space, start_cell), "ends": local_text(space, end_cell),
         "login": user.login if user else "", "guest": guest, "note": note,
     }  # fmt: skip
     values = {name: text for name, text in values.items() if text}
     if stored := stored_booking(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row):
-        ledger.match_metadata(id=stored.id, checked_in="yes" if is_checked_in(state, stored) else "no")
+        check_corrections(state, row, directory, ledger, stored, note)
         ledger.settled.append(RowView(row.line, UNCHANGED, values))
         ledger.as_guests += bool(guest)
         return None
-    ledger.ignore(row, "created")
+    if parse(row.get("starts") or row.get("date")):  # otherwise `created` has supplied the year
+        ledger.ignore(row, "created")
+    if (moved := state.bookings.by_id.get(row.metadata.get("id", ""))) and moved.status in LIVE:
+        before = f"{moved.seat_id}, {local_text(state.spaces.by_id[moved.space_id], moved.start_cell)}"
+        detail = f"this is added as a new booking, and the one with its id stays: {before}"
+        ledger.warn(row, "", "booking-not-moved", detail, before)
     ledger.match_metadata(checked_in="no")
     slots = _slots(space, row, start_cell, end_cell)
     booking_id, user_id, is_room = (

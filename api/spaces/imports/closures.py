@@ -7,7 +7,7 @@ from datetime import date
 
 from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.directory import Directory
-from deskraft.api.spaces.imports.plans import Ledger
+from deskraft.api.spaces.imports.plans import Ledger, reason_to_skip
 from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.times import parse, split_range
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
@@ -19,6 +19,8 @@ from deskraft.statemachine.spaces.spaces.model import Space, SpaceRules
 from deskraft.statemachine.state import State
 from deskraft.wire.tables import RowView
 
+_DAY_FIELDS = ("first", "last", "opens", "closes", "hours")
+
 
 def plan_closures(
     state: State, rows: Iterable[Row], space: Space, rules: SpaceRules
@@ -26,13 +28,19 @@ def plan_closures(
     """The new rules; the rows of `Ledger.sent` have their action. Rows of other spaces are skipped, unless there are no others."""
     ledger, directory = Ledger(), Directory()
     elsewhere: list[Row] = []
+    earlier: list[tuple[int, int, int]] = []  # the line, first day and last day of each row so far
 
     def take(row: Row) -> None:
         nonlocal rules
         if row.get("space") and directory.space(state, row).id != space.id:
             elsewhere.append(row)
             return
+        if reason := reason_to_skip(row) or ("" if any(map(row.get, _DAY_FIELDS)) else "vacant"):
+            ledger.skip(row, reason)
+            return
         days = _days(row, rules)
+        if row.get("opens") or row.get("closes"):
+            ledger.ignore(row, "hours")
         try:
             after = rules_with_days(days, rules)
         except ApiError as refusal:
@@ -44,6 +52,11 @@ def plan_closures(
         action = UNCHANGED if after == rules else CHANGED if overlaps else ADDED
         values = {name: getattr(days, name) for name in ("first", "last", "opens", "closes", "reason")}
         ledger.sent.append(RowView(row.line, action, {name: text for name, text in values.items() if text}))
+        if after != rules and (
+            line := next((line for line, start, end in earlier if start <= last and first <= end), 0)
+        ):
+            ledger.warn(row, "first", "days-replaced", f"this row replaces days of line {line}", str(line))
+        earlier.append((row.line, first, last))
         rules = after
 
     ledger.read(rows, take)
@@ -61,24 +74,15 @@ def _days(row: Row, rules: SpaceRules) -> DaysBody:
         raise row.error("reason", "too-long-text", detail, str(MAX_REASON_CHARS))
     both = None if parse(row.get("first")) or row.get("last") else split_range(row.get("first"))
     if both:
-        first, last = (_date(row, "first", each) for each in both)
+        first, last = (row.day("first", each) for each in both)
     else:
-        first = _date(row, "first", row.get("first"))
-        last = _date(row, "last", row.get("last")) if row.get("last") else first
+        first = row.day("first")
+        last = row.day("last") if row.get("last") else first
     # A cell loses the spaces around it; the stored reason need not.
     stored = (each.reason for each in rules.special_days if each.first_day == first.toordinal())
     reason = next((each for each in stored if tidy(each) == row.get("reason")), row.get("reason"))
     opens, closes = _hours(row)
     return DaysBody(first=first.isoformat(), last=last.isoformat(), opens=opens, closes=closes, reason=reason)
-
-
-def _date(row: Row, name: str, text: str) -> date:
-    day, clock = row.when(name, text)
-    if day is None or (clock is not None and clock.elapsed):
-        raise row.error(
-            name, "invalid-date", f"{text[:100]!r} is not a date without a time, such as 2026-12-01"
-        )
-    return day
 
 
 def _hours(row: Row) -> tuple[str | None, str | None]:

@@ -29,6 +29,11 @@ class Directory:
             raise row.error("space", "unknown-space", detail, name)
         return space
 
+    def is_overridden(self, state: State, row: Row) -> bool:
+        """Whether a row names another space than the one that the request has chosen."""
+        name = row.get("space")
+        return bool(name and self._space_id) and self.space_named(state, name) is not self.space(state, row)
+
     def space_named(self, state: State, name: str) -> Space | None:
         """Like `space`, or None."""
         spaces = state.spaces.by_id

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from deskraft.api.core.local_time import zone_of
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.spaces.imports.booking_warnings import NAME_FIELDS, check_corrections, check_names
 from deskraft.api.spaces.imports.bookings import (
     cell_of,
     end_of,
@@ -19,6 +20,7 @@ from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.api.spaces.imports.reader.times import Clock
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -26,8 +28,6 @@ from deskraft.statemachine.spaces.imports import past_bookings
 from deskraft.statemachine.spaces.imports.model import PastBooking
 from deskraft.statemachine.spaces.spaces.model import Space, seat_name
 from deskraft.statemachine.state import State
-
-_NAMES = ("login", "who", "guest", "creator")
 
 
 def past_booking(
@@ -45,15 +45,20 @@ def past_booking(
     seat_id = directory.seat_id(state, space, row, row.get("seat"))
     if seat_id is None:
         raise row.error("seat", "unknown-seat", f"{space.id} has no seat {row.get('seat')[:100]}")
-    user, guest = owner_of(state, row, directory) if any(map(row.get, _NAMES)) else (None, "")
+    user, guest = owner_of(state, row, directory) if any(map(row.get, NAME_FIELDS)) else (None, "")
     past = PastBooking(
         uuid7(now_ms), space.id, seat_id, start_cell, end_cell, _created_at_ms(space, row, start_cell * CELL_MS),
         user.id if user else "", guest, note_of(row, ledger),
     )  # fmt: skip
-    seat = seat_name(space.id, seat_id)
-    return past, past_bookings.is_there(state, past) or bool(
-        stored_booking(state, seat, start_cell, end_cell, user, row)
-    )
+    check_names(state, row, directory, ledger, user, guest)
+    stored = stored_booking(state, seat_name(space.id, seat_id), start_cell, end_cell, user, row)
+    if stored is not None:
+        check_corrections(state, row, directory, ledger, stored, past.note)
+    else:
+        ledger.match_metadata(checked_in="no")
+        if past.created_at_ms == start_cell * CELL_MS:
+            ledger.ignore(row, "created")
+    return past, stored is not None or past_bookings.is_there(state, past)
 
 
 def is_anonymised(state: State, past: PastBooking, now_ms: int) -> bool:
@@ -77,8 +82,8 @@ def _created_at_ms(space: Space, row: Row, start_ms: int) -> int:
     """When the row says that it was made, for the lead times of reports; otherwise its start."""
     with suppress(LineError, OverflowError):
         day, clock = row.when("created")
-        if day is not None and clock is not None:
-            made = clock.on(day)
+        if day is not None:
+            made = (clock or Clock(timedelta())).on(day)
             made_ms = int(made.replace(tzinfo=made.tzinfo or zone_of(space.timezone)).timestamp() * 1000)
             return made_ms if 0 < made_ms < start_ms else start_ms
     return start_ms

@@ -14,7 +14,7 @@ from deskraft.api.core.problems import KINDS
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened
 from deskraft.api.spaces.imports.reader.omissions import Omissions
 from deskraft.api.spaces.imports.reader.table import Row, Table
-from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.api.spaces.imports.reader.vocabulary import key_of, meaning
 from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.spaces.imports.model import ImportCommand, Imported
 from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED
@@ -44,6 +44,7 @@ class Ledger:
     warnings: list[LineView] = field(default_factory=list)
     omissions: Omissions = field(default_factory=Omissions)
     as_guests: int = 0
+    extra_rows: int = 0  # a row of the file may stand for several
     _accounted: dict[str, str] = field(
         default_factory=dict
     )  # the metadata of the current row that needs no warning
@@ -51,7 +52,9 @@ class Ledger:
     def read(self, rows: Iterable[Row], take: Callable[[Row], None]) -> None:
         """Pass each well-formed row of data to `take`, and record the `LineError` that it may raise."""
         for row in rows:
-            if row.role:
+            if row.role in ("heading", "unusual") and row.fault is not None:
+                self.warnings.append(row.fault.view())
+            if row.role in ("total", "heading"):
                 self.skip(row, row.role)
                 continue
             with self.catching():
@@ -74,7 +77,7 @@ class Ledger:
         """Leave a row out. It is shown as the file has it."""
         values = {name: shortened(text) for name, text in row.cells.items() if text}
         self.settled.append(RowView(row.line, SKIPPED, values, reason))
-        if reason not in _OUT_OF_SCOPE:
+        if reason not in (*_OUT_OF_SCOPE, "heading"):  # a heading has its own warning
             self.omissions.add("rows-skipped", row.line, " | ".join(values.values()), topic=reason)
         self._accounted = row.metadata
 
@@ -115,6 +118,7 @@ class Ledger:
         self.warnings += later.warnings
         self.omissions.extend(later.omissions)
         self.as_guests += later.as_guests
+        self.extra_rows += later.extra_rows
 
     def refusals(self, result: Imported) -> list[LineView]:
         """The rows that the state machine refuses."""
@@ -137,7 +141,7 @@ class Ledger:
     def report(self, table: Table, result: Imported) -> ImportView:
         """The answer to an import. A repeated request gets the first `result`, so the unchanged rows follow from that."""
         skipped = self._skipped()
-        unchanged = max(0, table.row_count - result.added - result.changed - len(skipped))
+        unchanged = max(0, table.row_count + self.extra_rows - result.added - result.changed - len(skipped))
         return ImportView(
             False, table.row_count, result.added, result.changed, unchanged, len(skipped), self.as_guests, [],
             table.reading(), first_rows(skipped), all_warnings(table, self.warnings, self.omissions),
@@ -153,6 +157,34 @@ class Plan:
 
     command: ImportCommand | ImportAssignments
     ledger: Ledger
+
+
+def reason_to_skip(row: Row) -> str:
+    """Why a fixed desk, a balance or a closure is not in force, by its status and flags; empty if it is. Raises `LineError`."""
+    if row.flag("cancelled"):
+        return "cancelled"
+    status = row.get("status")
+    word = (
+        meaning("validity", status)
+        or meaning("usable", status)
+        or meaning("booking", status)
+        or meaning("flag", status)
+    )
+    if word in ("ended", "completed"):
+        return "ended"
+    if row.flag("active") is False or word == "no":
+        return "inactive"
+    if (
+        word in ("valid", "yes", "confirmed")
+        or not status
+        or (row.table.what == "closures" and meaning("hours", status))
+    ):
+        return ""
+    question = f"status-{key_of(status[:100])}"[:50]
+    if word is None and row.answer(question) not in ("skip", "data"):
+        detail = f"the status {shortened(status)!r} is not known: say whether to import such rows"
+        raise row.error("status", "ambiguous-status", detail).asking(question, "skip", "data")
+    return word or ("inactive" if row.answer(question) == "skip" else "")
 
 
 def first_lines(lines: Iterable[LineView]) -> list[LineView]:

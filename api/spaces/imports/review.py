@@ -20,6 +20,7 @@ from msgspec.structs import replace
 from deskraft.api.core.problems import KINDS, ApiError
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.spaces.imports import attendees, history
+from deskraft.api.spaces.imports.booking_warnings import NOT_CHANGED, has_other_note
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.people import plan_people
@@ -101,10 +102,13 @@ class Review:
         space_id: str | None,
         *,
         with_history: bool,
+        paid: bool = False,
     ) -> None:
         self._replica = replica
         self.what = what
         self._with_history = with_history
+        self._paid = paid
+        self._extra_rows = 0
         self._directory = Directory(space_id)
         self.checked_at = replica.state.archive.mark.imports
         self.counts: Counter[str] = Counter()  # by action
@@ -158,6 +162,16 @@ class Review:
                     if isinstance(entry.item, PastBooking):
                         is_same = past_bookings.is_same(self._replica.state, entry.item, stored)
                         entry.action = UNCHANGED if is_same else "seat-taken"
+                        if (
+                            is_same
+                            and entry.item.note
+                            and has_other_note(self._replica.state, stored, entry.item.note)
+                        ):
+                            self.warnings.append(
+                                LineView(
+                                    entry.line, "booking-not-changed", f"{NOT_CHANGED}: its note differs"
+                                )
+                            )
         return True
 
     async def finish(self) -> None:
@@ -203,6 +217,7 @@ class Review:
             History(past, self.checked_at, os.urandom(_ENTROPY_BYTES)) if past else None,
             part,
             tuple(each.meeting for each in entries if each.meeting is not None),
+            self._paid,
         )
         return command, sorted(entries, key=lambda each: isinstance(each.item, PastBooking))
 
@@ -218,7 +233,7 @@ class Review:
         """The answer to an import."""
         rows, skipped = table.row_count, self.counts[SKIPPED]
         return ImportView(
-            False, rows, added, changed, max(0, rows - added - changed - skipped), skipped, self._as_guests, [], reading,
+            False, rows, added, changed, max(0, rows + self._extra_rows - added - changed - skipped), skipped, self._as_guests, [], reading,
             first_rows(each for each in self._shown if each.action == SKIPPED), all_warnings(table, self.warnings, self._omissions),
         )  # fmt: skip
 
@@ -274,7 +289,9 @@ class Review:
                 first, end = self._spans.get(past.space_id, (past.start_cell, past.end_cell))
                 self._spans[past.space_id] = min(first, past.start_cell), max(end, past.end_cell)
 
-        plan = plan_bookings(state, rows, self._directory, now_ms, take_past if self._with_history else None)
+        plan = plan_bookings(
+            state, rows, self._directory, now_ms, take_past if self._with_history else None, paid=self._paid
+        )
         assert isinstance(plan.command, ImportBookings)
         actions = rules.check_booking_rows(state, ApplyContext(state.index, now_ms), plan.command)
         if isinstance(actions, str):
@@ -324,6 +341,7 @@ class Review:
         self.warnings += ledger.warnings
         self._omissions.extend(ledger.omissions)
         self._as_guests += ledger.as_guests
+        self._extra_rows += ledger.extra_rows
         self._shown += ledger.settled
         self.counts.update(each.action for each in ledger.settled)
         for row, action in zip(ledger.sent, actions, strict=True):

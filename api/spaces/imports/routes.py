@@ -23,7 +23,8 @@ from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.people import plan_people
 from deskraft.api.spaces.imports.plans import Ledger, Plan, first_lines
-from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
+from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
 from deskraft.api.spaces.imports.reader.table import Row, Table, open_table
 from deskraft.api.spaces.imports.reader.vocabulary import What
 from deskraft.api.spaces.imports.review import ROWS_A_TURN, Review, fits_one_entry
@@ -43,6 +44,7 @@ from deskraft.statemachine.booking.assignments.model import ImportAssignments
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.rooms.model import ImportedMeeting
 from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.statemachine.spaces.imports import rules as imports
 from deskraft.statemachine.spaces.imports.model import (
     ImportBookings,
@@ -70,6 +72,7 @@ ROUTES = Routes()
     {200: ImportView},
     body=ImportBody,
     max_body_bytes=MAX_IMPORT_BYTES,
+    outside_seconds=MAX_WORKBOOK_SECONDS,
     query=(DRY_RUN,),
     problems=("forbidden", "import-refused", "no-room", "rules-changed"),
     example={"what": "people", "csv": "login,groups\nada,founders\n"},
@@ -82,7 +85,7 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     await require_admin(context)
     dry_run = context.query.get("dry_run") == "true"
     try:
-        table, rows = await read_table(body, body.what)
+        table, rows = await read_table(context, body, body.what)
     except TableRefusedError as refusal:
         if not dry_run:
             raise
@@ -120,7 +123,9 @@ async def _with_history(
 ) -> web.Response:
     """Past and future bookings as one command. The archive is read for it, and again if another import comes between."""
     for _ in range(MAX_RESOLUTIONS):
-        review = Review(context.services.replica, "bookings", body.space_id, with_history=True)
+        review = Review(
+            context.services.replica, "bookings", body.space_id, with_history=True, paid=body.paid
+        )
         await review.check_rows(
             rows[first : first + ROWS_A_TURN] for first in range(0, len(rows), ROWS_A_TURN)
         )
@@ -128,6 +133,8 @@ async def _with_history(
             detail = "the archive has too many bookings of these dates for one request: send the file as an import job"
             review.errors.append(LineView(1, "too-much-history", detail))
         await review.finish()
+        if review.counts[imports.ADDED] > MAX_IMPORTED:  # rows of several days
+            review.errors.append(too_many_rows(1, MAX_IMPORTED, has_jobs=True).view())
         if dry_run:
             return json_response(review.preview(table, table.reading()), context.index)
         if review.errors:
@@ -174,7 +181,9 @@ class TableRefusedError(ApiError):
         )
 
 
-async def read_table(body: ImportBody | BalancesBody | ClosuresBody, what: What) -> tuple[Table, list[Row]]:
+async def read_table(
+    context: RequestContext, body: ImportBody | BalancesBody | ClosuresBody, what: What
+) -> tuple[Table, list[Row]]:
     """The table of a request and its rows, read in a thread. Raises `TableRefusedError`."""
     source, options = source_of(body), options_of(body)
     if len(source) > MAX_FILE_BYTES:
@@ -191,7 +200,8 @@ async def read_table(body: ImportBody | BalancesBody | ClosuresBody, what: What)
         except LineError as error:
             raise TableRefusedError([error.view()], None if table is None else table.reading()) from None
 
-    return await asyncio.to_thread(read)
+    with context.waiting_outside():
+        return await asyncio.to_thread(read)
 
 
 def check_rows(context: RequestContext, command: ImportCommand | ImportAssignments) -> list[str]:
@@ -220,7 +230,7 @@ def _plan(state: State, body: ImportBody, rows: list[Row], directory: Directory,
         return plan_seats(state, rows, directory)
     if body.what == "assignments":
         return plan_assignments(state, rows, directory, now_ms)
-    return plan_bookings(state, rows, directory, now_ms)
+    return plan_bookings(state, rows, directory, now_ms, paid=body.paid)
 
 
 async def _in_turns(
@@ -234,8 +244,15 @@ async def _in_turns(
     items: list[BookFor] = []
     meetings: list[ImportedMeeting] = []
     async for first in paced(range(0, len(rows), BOOKINGS_A_TURN), 1 if len(rows) > BOOKINGS_A_TURN else 0):
-        part = plan_bookings(replica.state, rows[first : first + BOOKINGS_A_TURN], directory, now_ms)
+        part = plan_bookings(
+            replica.state, rows[first : first + BOOKINGS_A_TURN], directory, now_ms, paid=body.paid
+        )
         items += cast("ImportBookings", part.command).items
         meetings += cast("ImportBookings", part.command).meetings
         ledger.extend(part.ledger)
-    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings)), ledger)
+        if len(items) > MAX_IMPORTED:  # rows of several days
+            ledger.errors.append(
+                too_many_rows(ledger.sent[MAX_IMPORTED].line, MAX_IMPORTED, has_jobs=True).view()
+            )
+            break
+    return Plan(ImportBookings(tuple(items), meetings=tuple(meetings), paid=body.paid), ledger)

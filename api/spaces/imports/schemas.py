@@ -58,6 +58,12 @@ WithHistory = Annotated[
     bool,
     Meta(description="Also import bookings that have already started. No notifications are sent for them."),
 ]
+Paid = Annotated[
+    bool,
+    Meta(
+        description="The bookings are paid for already: they spend no passes, and cancelling them refunds none."
+    ),
+]
 OneSpace = Annotated[Name | None, Meta(description="The space to import into, whatever the table says.")]
 Country = Annotated[str, Meta(pattern="^[A-Z]{2}$", description="ISO 3166-1.", examples=["RU"])]
 Region = Annotated[str, Meta(max_length=50, description="ISO 3166-2 without the country.", examples=["BY"])]
@@ -78,6 +84,7 @@ class ImportBody(Body, frozen=True, omit_defaults=True):
     sheet: Sheet = ""
     answers: Answers = field(default_factory=dict)
     history: WithHistory = False
+    paid: Paid = False
 
 
 class ImportJobBody(Body, frozen=True, omit_defaults=True):
@@ -95,6 +102,7 @@ class ImportJobBody(Body, frozen=True, omit_defaults=True):
     sheet: Sheet = ""
     answers: Answers = field(default_factory=dict)
     history: WithHistory = False
+    paid: Paid = False
 
 
 class BalancesBody(Body, frozen=True, omit_defaults=True):

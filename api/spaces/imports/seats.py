@@ -45,6 +45,8 @@ def plan_seats(state: State, rows: Iterable[Row], directory: Directory) -> Plan:
         space, name = directory.space(state, row), _name(row)
         if not name:
             raise row.error("seat", "missing-value", "the seat has no name")
+        if directory.is_overridden(state, row):
+            ledger.ignore(row, "space")
         by_space.setdefault(space.id, []).append((row, directory.seat_id(state, space, row, name)))
 
     ledger.read(rows, take)

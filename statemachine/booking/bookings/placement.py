@@ -105,7 +105,13 @@ def end_of(want: BookSeat) -> int:
 
 
 def confirm(
-    tables: Tables, context: ApplyContext, user_id: str, want: BookSeat, by_user_id: str = ""
+    tables: Tables,
+    context: ApplyContext,
+    user_id: str,
+    want: BookSeat,
+    by_user_id: str = "",
+    *,
+    charge: bool = True,
 ) -> Booking:
     """Enter the booking whose cells have been claimed; `by_user_id` is who made it for the user. It is a request where staff has to
     approve it.
@@ -130,7 +136,7 @@ def confirm(
         context.revision,
     )
     tables.bookings.add(booking)
-    if tables.passes.accounts or tables.passes.payments:
+    if charge and (tables.passes.accounts or tables.passes.payments):
         charge_new(tables, context, booking, want)
     if due_ms:
         request_approval(tables, context, booking, OpenRequest(booking.id, due_ms))

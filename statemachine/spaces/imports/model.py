@@ -72,12 +72,16 @@ class ImportSeats(Record, frozen=True, tag=81):
 
 
 class ImportBookings(Record, frozen=True, tag=82):
-    """Enter all of these bookings, or none. One that there is already stays as it is. Rows are numbered through `items`, then `history`."""
+    """Enter all of these bookings, or none. One that there is already stays as it is. Rows are numbered through `items`, then `history`.
+
+    `paid` bookings spend no passes.
+    """
 
     items: tuple[BookFor, ...]
     history: History | None = None
     part: JobPart | None = None
     meetings: tuple[ImportedMeeting, ...] = ()
+    paid: bool = False
 
 
 class ImportPeople(Record, frozen=True, tag=80):

@@ -277,7 +277,7 @@ def import_bookings(
             past_bookings.enter(tables, context, command.history, new, meetings)
         for item, word in zip(items, words, strict=False):
             if word == ADDED:
-                booking = _enter(tables, context, actor_id, item)
+                booking = _enter(tables, context, actor_id, item, paid=command.paid)
                 if booking.id in meetings:
                     rooms.enter(tables, context, booking, meetings[booking.id])
     return _record_import(tables, context, actor_id, "bookings-imported", position, words, command.part)
@@ -312,8 +312,10 @@ def check_booking_rows(tables: Tables, context: ApplyContext, command: ImportBoo
                 fault = "seat-taken"
             elif not placement.is_free(tables, want):
                 fault = placement.conflict_reason(tables, want)
-            elif (payer := payer_for(tables, context, "", item.user_id, want)) and payer.try_to_pay(
-                trial, want.seat_id
+            elif (
+                not command.paid
+                and (payer := payer_for(tables, context, "", item.user_id, want))
+                and payer.try_to_pay(trial, want.seat_id)
             ):
                 fault = "no-pass"
             else:
@@ -375,11 +377,13 @@ def _is_there(tables: Tables, item: BookFor) -> bool:
     return False
 
 
-def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor) -> Booking:
+def _enter(tables: Tables, context: ApplyContext, actor_id: str, item: BookFor, *, paid: bool) -> Booking:
     claimed = placement.claim(tables, item.want)
     assert claimed, "it was judged to be free"
     user_id = item.user_id or GUEST
-    booking = placement.confirm(tables, context, user_id, item.want, "" if user_id == actor_id else actor_id)
+    booking = placement.confirm(
+        tables, context, user_id, item.want, "" if user_id == actor_id else actor_id, charge=not paid
+    )
     if item.guest or item.note:
         tables.bookings.put_details(BookingDetails(booking.id, item.note, item.guest))
         tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)

@@ -180,7 +180,9 @@ class Job:
         for _ in range(MAX_CHECKS):
             self._advance("checking", 0, self._file.table.row_count)
             await _patiently(partial(self._replica.read_index, _ATTEMPT_SECONDS))
-            review = Review(self._replica, body.what, body.space_id, with_history=body.history)
+            review = Review(
+                self._replica, body.what, body.space_id, with_history=body.history, paid=body.paid
+            )
             try:
                 end = await self._check_and_apply(self._file, review)
             finally:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from itertools import islice
 from typing import IO, Literal
 
@@ -17,15 +18,20 @@ from deskraft.api.auth.login_names import canonical_login
 from deskraft.api.core.problems import ApiError
 from deskraft.api.spaces.imports.reader.columns import Header
 from deskraft.api.spaces.imports.reader.delimited import Record
-from deskraft.api.spaces.imports.reader.errors import LineError
+from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
 from deskraft.api.spaces.imports.reader.omissions import Omissions
-from deskraft.api.spaces.imports.reader.table import Options, Row, Table, open_table, too_many_rows
+from deskraft.api.spaces.imports.reader.sandbox import limit_memory
+from deskraft.api.spaces.imports.reader.table import Options, Row, Table, open_table
 from deskraft.api.spaces.imports.reader.times import Order
+from deskraft.api.spaces.imports.reader.workbook_size import sheet_too_large
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.names import name_key
 from deskraft.wire.problems import LineView, ReadingView
 
 PROGRESS_ROWS = 1_000  # between two messages
+MAX_JOB_MEMORY_BYTES = (
+    1024 * 1024 * 1024
+)  # to parse the file of an import job: the line error sheet-too-large
 _LENGTH_BYTES = 4
 
 
@@ -104,7 +110,7 @@ def parse(task: Task, data: bytes, emit: Callable[[WorkerMessage], None]) -> Non
         table = open_table(data, task.what, task.options, task.max_unpacked_bytes)
         expected = table.least_rows()
         if expected > task.max_rows:
-            raise too_many_rows(1, task.max_rows)
+            raise too_many_rows(1, task.max_rows, has_jobs=False)
         _scan(table, task.max_rows, lambda rows: emit(Progress(min(rows, expected) // 2, expected)))
         done = 0
         for rows in _batches(task, table.rows()):
@@ -186,7 +192,13 @@ def _login_key(row: Row) -> str:
 def main() -> None:
     """Serve one task."""
     task = msgpack.decode(receive(sys.stdin.buffer), type=Task)
-    parse(task, sys.stdin.buffer.read(), lambda message: send(sys.stdout.buffer, message))
+    import openpyxl  # noqa: F401 - with numpy it reserves much address space, which must not count
+
+    limit_memory(MAX_JOB_MEMORY_BYTES)
+    with suppress(MemoryError):
+        parse(task, sys.stdin.buffer.read(), lambda message: send(sys.stdout.buffer, message))
+        return
+    send(sys.stdout.buffer, Unreadable(sheet_too_large().view(), None))
 
 
 if __name__ == "__main__":

@@ -8,14 +8,23 @@ from typing import NamedTuple
 
 from deskraft.api.spaces.imports.reader.delimited import Candidate
 from deskraft.api.spaces.imports.reader.errors import MAX_VALUE_CHARACTERS, LineError, shortened
-from deskraft.api.spaces.imports.reader.vocabulary import DATE, FROM, HEADINGS, UNTIL, What, key_of, keys_of
+from deskraft.api.spaces.imports.reader.vocabulary import (
+    DATE,
+    FROM,
+    HEADINGS,
+    UNTIL,
+    What,
+    key_of,
+    keys_of,
+    meaning,
+)
 
 # Of each of these groups of fields, a table needs one.
 _NEEDED: Mapping[What, tuple[tuple[str, ...], ...]] = {
     "people": (("login",),),
     "seats": (("seat", "label"),),
-    "bookings": (("seat",), ("starts", "date"), ("ends", "end_date", "time")),
-    "passes": (("login", "group"), ("amount",)),
+    "bookings": (("seat",), ("starts", "date")),
+    "passes": (("login", "group"), ("amount", "desk_days", "room_hours")),
     "assignments": (("seat",), ("login",)),
     "closures": (("first",),),
 }
@@ -32,7 +41,14 @@ _IN_CONTEXT: Mapping[What, tuple[tuple[tuple[str, ...], Mapping[str, str]], ...]
     "closures": (((DATE, FROM, UNTIL), {"opens": FROM, "closes": UNTIL}),),
 }
 _NUMBER = re.compile(r"#([1-9]\d{0,3})")
-_REMARK = re.compile(r"\s*\([^()]*\)\s*$")
+_REMARK = re.compile(r"\s*\(([^()]*)\)\s*$")
+_PATTERN = re.compile(r"(?:dd?|mm?|yy|yyyy|tt|jj|jjjj|hh?|ss|дд|мм|гг|гггг|чч|[\s./:-])+", re.IGNORECASE)
+_HARMLESS = re.compile(r"(?:не)?обязательно|optional|required|pflicht(?:feld)?|[se]|ы|", re.IGNORECASE)
+_PATTERN_LETTERS = str.maketrans("tдмjг", "ddmyy")
+_BALANCE_WORDS = (
+    "balance, amount, left, remaining, passes, pass, in, of, room, meeting, desk, остаток, количество, осталось, в, переговорных, "
+    "guthaben, anzahl, rest"
+)
 
 
 class Header(NamedTuple):
@@ -98,9 +114,36 @@ def is_from_librebooking(header: Header) -> bool:
     )
 
 
+def remark_of(heading: str) -> str:
+    """What a heading adds in brackets, unless that is a pattern such as "dd.mm.yyyy" or a word such as "optional"."""
+    match = _REMARK.search(heading[:MAX_VALUE_CHARACTERS])
+    return "" if match is None or _HARMLESS.fullmatch(match[1]) or _PATTERN.fullmatch(match[1]) else match[1]
+
+
+def date_order_of(heading: str) -> str:
+    """The order that a heading states, as "dmy" for "From (dd/mm/yyyy)"; empty if it has no pattern."""
+    match = _REMARK.search(heading[:MAX_VALUE_CHARACTERS])
+    letters = match[1].lower().translate(_PATTERN_LETTERS) if match and _PATTERN.fullmatch(match[1]) else ""
+    return "".join(dict.fromkeys(re.findall("[dmy]", letters)))
+
+
+def rivals_of(header: Header, chosen: Mapping[str, str]) -> dict[str, list[int]]:
+    """For each field that `chosen` leaves open: the unused columns that have the same heading as its own."""
+    keys = _keys(header.record.cells)
+    taken = {*header.fields.values(), *(_index(header.record.cells, heading) for heading in chosen)}
+    return {
+        field: rivals
+        for field, own in header.fields.items()
+        if field not in chosen.values()
+        and (rivals := [at for at, key in enumerate(keys) if key == keys[own] and at not in taken])
+    }
+
+
 def _fields(cells: Sequence[str], what: What, chosen: Mapping[str, str]) -> dict[str, int]:
     fields: dict[str, int] = {}
     keys = _keys(cells)
+    if what == "passes":
+        keys = [_balance_key(heading) or key for heading, key in zip(cells, keys, strict=True)]
     preferred = [
         each
         for signs, meanings in _IN_CONTEXT[what]
@@ -123,7 +166,22 @@ def _fields(cells: Sequence[str], what: What, chosen: Mapping[str, str]) -> dict
 def _keys(cells: Sequence[str]) -> list[str]:
     """Without a remark such as "(optional)". One that may name a time zone stays, so that the column is not taken for local time."""
     cut = (each[:MAX_VALUE_CHARACTERS] for each in cells)
-    return [key_of(each if re.search(r"\(.*[A-ZА-Я]{3}", each) else _REMARK.sub("", each)) for each in cut]
+    return [
+        key_of(text if re.search("[A-ZА-Я]{3}", remark_of(text)) else _REMARK.sub("", text)) for text in cut
+    ]
+
+
+def _balance_key(heading: str) -> str:
+    """The field of a heading that names a unit, such as "Balance (hours)" or "Days left"; empty for any other."""
+    words = [
+        word
+        for word in re.findall(r"[^\W_]+", heading[:MAX_VALUE_CHARACTERS])
+        if key_of(word) not in keys_of(_BALANCE_WORDS)
+    ]
+    unit = (
+        meaning("pass_unit", words[0]) if len(words) == 1 and key_of(heading) not in keys_of(DATE) else None
+    )
+    return {"day": "deskdays", "room_hour": "roomhours"}.get(unit or "", "")
 
 
 def _index(cells: Sequence[str], heading: str) -> int | None:

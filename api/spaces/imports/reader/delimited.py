@@ -31,12 +31,12 @@ class Candidate(NamedTuple):
 
 def header_candidates(text: str) -> Iterator[Candidate]:
     """Each of the first lines, split at each delimiter that it has."""
-    lines = [each[:_HEADER_CHARACTERS] for each in islice(_lines(text), HEADER_SEARCH_LINES + _HEADER_HEIGHT)]
-    for at, line in enumerate(lines[:HEADER_SEARCH_LINES]):
+    first = [each[:_HEADER_CHARACTERS] for each in islice(lines(text), HEADER_SEARCH_LINES + _HEADER_HEIGHT)]
+    for at, line in enumerate(first[:HEADER_SEARCH_LINES]):
         # The header of a single column has no delimiter. Take one that the rows use, so that their extra cells are noticed.
-        for delimiter in [each for each in DELIMITERS if each in line] or [_likeliest(lines[at:])]:
+        for delimiter in [each for each in DELIMITERS if each in line] or [_likeliest(first[at:])]:
             reader = csv.reader(
-                lines[at : at + _HEADER_HEIGHT], delimiter=delimiter, strict=True, skipinitialspace=True
+                first[at : at + _HEADER_HEIGHT], delimiter=delimiter, strict=True, skipinitialspace=True
             )
             try:
                 cells, height = next(reader), reader.line_num
@@ -53,7 +53,7 @@ def records(text: str, header: Candidate) -> Iterator[Record]:
 
     def remembered() -> Iterator[str]:
         nonlocal latest
-        for each in islice(_lines(text), header.last_line, None):
+        for each in islice(lines(text), header.last_line, None):
             latest = each
             yield each
 
@@ -73,7 +73,8 @@ def records(text: str, header: Candidate) -> Iterator[Record]:
         yield line, cells
 
 
-def _lines(text: str) -> Iterator[str]:
+def lines(text: str) -> Iterator[str]:
+    """The lines of a text, with their line breaks."""
     return (found[0] for found in _LINE.finditer(text))
 
 

@@ -35,6 +35,14 @@ class LineError(ValueError):
         )
 
 
+def too_many_rows(line: int, max_rows: int, *, has_jobs: bool) -> LineError:
+    """The error for a table that is too long."""
+    advice = "send it as an import job" if has_jobs else "split it"
+    return LineError(
+        line, "too-many-rows", f"a table can have at most {max_rows} rows: {advice}", str(max_rows)
+    )
+
+
 def shortened(text: str) -> str:
     """A text from a file as it may be quoted: short, and without control characters."""
     return "".join(each if each.isprintable() else " " for each in text[:MAX_VALUE_CHARACTERS])

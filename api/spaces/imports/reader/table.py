@@ -8,35 +8,47 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from datetime import date
+from dataclasses import dataclass, field, replace
+from datetime import date, timedelta
 from functools import partial
-from itertools import islice
+from itertools import dropwhile, takewhile
 
+from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR
 from deskraft.api.core.routing.json_body import INVISIBLE
 from deskraft.api.core.spreadsheet import without_guards
 from deskraft.api.spaces.imports.reader import delimited, times
-from deskraft.api.spaces.imports.reader.columns import Header, check_header, find_header, is_from_librebooking
+from deskraft.api.spaces.imports.reader.columns import (
+    Header,
+    check_header,
+    date_order_of,
+    find_header,
+    is_from_librebooking,
+    remark_of,
+    rivals_of,
+)
 from deskraft.api.spaces.imports.reader.decoding import decode
 from deskraft.api.spaces.imports.reader.delimited import HEADER_SEARCH_LINES, Candidate, Record
-from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened, too_many_rows
+from deskraft.api.spaces.imports.reader.layout import Layout
 from deskraft.api.spaces.imports.reader.omissions import Omissions
+from deskraft.api.spaces.imports.reader.sandbox import SandboxedWorkbook
 from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, meaning
-from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, DateCell, Workbook, is_workbook
+from deskraft.api.spaces.imports.reader.workbook import Cell, Workbook, is_workbook
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.problems import ColumnView, LineView, ReadingView
 
-_DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last", "expires_on")
+_DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last", "from", "until", "expires_on")
+_NUMBER_FIELDS = ("x", "y", "turn", "width", "height", "offset_x", "offset_y", "capacity")
+_AMOUNT_FIELDS = ("amount", "desk_days", "room_hours")
+_NAME_FIELDS = ("seat", "label", "zone", "floor", "login")
 _FREE_TEXT = ("note", "description", "reason")
 _METADATA = ("id", "created_at", "checked_in")  # headings of our exports that cannot be imported
 _BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
 _PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"
 _RULING = "\t\r\n`=–—-"
 _SPREADSHEET_ERROR = re.compile(r"#(?:N/A|NV|Н/Д|DIV/0!|ДЕЛ/0!|[A-ZА-Я]{3,7}[!?]|#{3,})")
-_TOTAL_WORD = "(?:(?:grand |sub)?totals?|sum|всего|(?:общий )?итог[ои]?|(?:gesamt|zwischen)?summe|(?:ins)?gesamt|gesamtergebnis)"
-_TOTAL = re.compile(rf"{_TOTAL_WORD}(?:[^:]{{0,30}}:.*| \(?\d+(?: \w+)?\)?)?|итого .*", re.IGNORECASE)
 _SERIAL = re.compile(r"\d{5}(?:[.,]\d{1,20})?")
-_FIGURE = re.compile(r"[\d\s.,:%-]*(?:(?<=\d )\w+\.?)?")
+_NEVER_YEAR = 2999  # other systems write 31.12.9999 or a similar date for "no end"
 
 
 @dataclass(frozen=True)
@@ -55,8 +67,10 @@ class Options:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One row: the line on which it begins, and its cells by field. `role` is "total" or "heading" if it is not data.
+    """One row: the line on which it begins, and its cells by field.
 
+    `role` is empty for plain data, "total" or "heading" for a row that is not data, and "unusual" or "unclear" for one that may not be.
+    `fault` is an error, except that it is the warning about a heading or an unusual row.
     `metadata` has the cells that our exports write and no import stores, by heading.
     """
 
@@ -69,7 +83,7 @@ class Row:
 
     def check(self) -> None:
         """Raises `LineError` if the row is malformed."""
-        if self.fault is not None:
+        if self.fault is not None and self.role in ("", "unclear"):
             raise self.fault
 
     def get(self, name: str) -> str:
@@ -115,6 +129,27 @@ class Row:
             raise self.invalid_time(name)
         return day, written.clock
 
+    def day(self, name: str, text: str | None = None) -> date:
+        """A date without a time, in a year that can be booked. Raises `LineError`."""
+        day, clock = self.when(name, text)
+        if day is None or (clock is not None and clock.elapsed) or not FIRST_YEAR <= day.year <= LAST_YEAR:
+            quoted = shortened(self.get(name) if text is None else text)
+            detail = f"{quoted!r} is not a date from {FIRST_YEAR} to {LAST_YEAR} without a time, such as 2026-12-01"
+            raise self.error(name, "invalid-date", detail)
+        return day
+
+    def last_day(self, name: str) -> date | None:
+        """Like `day`, which may end at 23:59; None for an empty cell, a word such as "never", or 31.12.9999."""
+        if not self.get(name) or meaning("end", self.get(name)):
+            return None
+        day, clock = self.when(name)
+        if day is not None and day.year >= _NEVER_YEAR:
+            return None
+        is_day_end = (
+            day is not None and clock is not None and clock.elapsed >= timedelta(hours=23, minutes=59)
+        )
+        return self.day(name, str(day) if is_day_end else None)
+
     def invalid_time(self, name: str) -> LineError:
         """The error for a cell that lacks the expected date or time."""
         detail = (
@@ -144,6 +179,7 @@ class Table:
     count_sheet_rows: Callable[[], int] | None = None
     warnings: list[LineView] = field(default_factory=list)
     omissions: Omissions = field(default_factory=Omissions)
+    hidden_rows: set[int] = field(default_factory=set)
 
     def least_rows(self) -> int:
         """A quick count before `scan`: exact for CSV; for a workbook it may be too low."""
@@ -160,10 +196,15 @@ class Table:
         kept: list[Record] = []
         ignored = {at: self._heading_at(at) for at in self._unmapped if at not in self._metadata}
         self.row_count, twelve_hours = 0, False
+        rivals = rivals_of(self.header, self.options.columns)
         for line, cells in self._data():
             self.row_count += 1
             if self.row_count > max_rows:
-                raise too_many_rows(line, max_rows)
+                raise too_many_rows(line, max_rows, has_jobs=max_rows == MAX_IMPORTED)
+            self._layout.learn(line, cells)
+            self._check_rivals(rivals, cells)
+            if line in self.hidden_rows:
+                self.omissions.add("hidden-rows", line, next(filter(None, cells)))
             if self.sheet:
                 kept.append((line, tuple(cells)))
             for at, heading in ignored.items():
@@ -172,7 +213,7 @@ class Table:
             for name in dated:
                 at = self.header.fields[name]
                 text = cells[at] if at < len(cells) else ""
-                if isinstance(text, DateCell):
+                if isinstance(text, Cell) and text.is_date:
                     as_dates.add(name)
                 twelve_hours = twelve_hours or text.endswith(("AM", "PM"))
                 self._learn(text.strip(_PADDING))
@@ -182,10 +223,31 @@ class Table:
             self.mixed_fields = frozenset(as_dates)
         if is_from_librebooking(self.header) and not twelve_hours:  # British, Russian and German alike
             self.date_order.assume("dmy")
+        self._read_remarks(dated)
+        self.warnings += [warning.view() for warning in self._layout.warnings()]
+
+    def add_title(self, line: int, text: str) -> None:
+        """Report a line above the header."""
+        text = tidy(text).strip(_PADDING + _RULING + delimited.DELIMITERS + '"')
+        if text and text != "sep":
+            self._layout.learn_title(text)
+            self.omissions.add("title-ignored", line, text)
 
     def rows(self) -> Iterator[Row]:
         """The rows, from the first. May be called again."""
-        return (self._row(line, cells) for line, cells in self._data())
+        sections = {"floor": self._layout.title_floor}
+        above = dict.fromkeys(self._layout.inherited_fields(), "")
+        for line, record in self._data():
+            row = self._row(line, record)
+            if row.role == "heading" and row.fault is not None:
+                name, text = row.fault.choices[0], tidy("".join(record)).rstrip(":")
+                if name in ("floor", "zone"):
+                    sections = {"floor": sections["floor"], name: text}
+            elif row.role != "total":
+                above = {name: row.get(name) or text for name, text in above.items()}
+                inherited = (*above.items(), *sections.items())
+                row.cells.update({name: text for name, text in inherited if text and not row.get(name)})
+            yield row
 
     def heading(self, name: str) -> str:
         """What the file calls the column of a field; empty if it has none."""
@@ -207,6 +269,7 @@ class Table:
         )  # fmt: skip
 
     def __post_init__(self) -> None:
+        self._layout = Layout(self.what, self.header, self.options.answers)
         self._unnamed = [at for at, each in enumerate(self.header.record.cells) if not each.strip()]
         self._filled: set[int] = set()  # the columns without a heading that have something in them
         headings, mapped = self.header.record.cells, set(self.header.fields.values())
@@ -226,6 +289,36 @@ class Table:
                 self._filled.update(at for at in self._unnamed if at < len(cells) and cells[at].strip())
                 yield line, cells
 
+    def _check_rivals(self, rivals: dict[str, list[int]], record: Sequence[str]) -> None:
+        for name, others in rivals.items():
+            own = self.header.fields[name]
+            if any(
+                record[at].strip() not in ("", record[own].strip()) for at in others if own < at < len(record)
+            ):
+                heading = self.heading(name)
+                detail = f"several columns have the heading {heading}: choose one"
+                error = LineError(self.header.record.line, "ambiguous-heading", detail, heading)
+                raise error.asking(f"column-{name}", *(f"#{at + 1}" for at in (own, *others)))
+
+    def _read_remarks(self, dated: list[str]) -> None:
+        """Take a date order from headings such as "From (dd/mm/yyyy)", and report other remarks. Those of amounts are their unit."""
+        for name, at in self.header.fields.items():
+            heading = self.header.record.cells[at]
+            for order in times.ORDERS:
+                if name in dated and order == date_order_of(heading):
+                    self.date_order.assume(order)
+            if (remark := remark_of(heading)) and name not in _AMOUNT_FIELDS:
+                detail = f"the column is read as {name}; the remark {remark!r} has no effect"
+                self.warnings.append(
+                    LineView(
+                        self.header.record.line,
+                        "remark-ignored",
+                        detail,
+                        shortened(remark),
+                        self.heading(name),
+                    )
+                )
+
     def _learn(self, text: str) -> None:
         whole = times.parse(text)
         for written in [whole] if whole else map(times.parse, times.split_range(text) or ()):
@@ -233,15 +326,18 @@ class Table:
                 self.date_order.learn(written)
 
     def _row(self, line: int, record: Sequence[str]) -> Row:
-        cells = {name: tidy(record[at]) for name, at in self.header.fields.items() if at < len(record)}
+        cells = {
+            name: _text_of(name, record[at]) for name, at in self.header.fields.items() if at < len(record)
+        }
         if not self.sheet:
             cells = {name: without_guards(text).strip(_PADDING) for name, text in cells.items()}
-        if _is_total(record):
-            return Row(line, cells, self, "total")
+        role, remark = self._layout.classify(line, record)
+        if role not in ("total", "heading") and (fault := self._fault(line, record, cells)):
+            role, remark = "", fault
         metadata = {
             name: record[at] for at, name in self._metadata.items() if at < len(record) and record[at]
         }
-        return Row(line, cells, self, "", self._fault(line, record, cells), metadata)
+        return Row(line, cells, self, role, remark, metadata)
 
     def _fault(self, line: int, record: Sequence[str], cells: dict[str, str]) -> LineError | None:
         width = len(self.header.record.cells)
@@ -253,6 +349,10 @@ class Table:
             if INVISIBLE.search(text):
                 detail = "the cell contains control characters or bidirectional overrides"
                 return LineError(line, "invisible", detail, "", self.heading(name))
+            cell = record[self.header.fields[name]]
+            if name in _NAME_FIELDS and isinstance(cell, Cell) and cell.is_date:
+                detail = f"the spreadsheet has turned this name into the date {text}: format the column as text, and type it again"
+                return LineError(line, "date-as-name", detail, text, self.heading(name))
             if text.startswith("#") and name not in _FREE_TEXT and _SPREADSHEET_ERROR.fullmatch(text):
                 detail = f"the cell has the spreadsheet error {shortened(text)} instead of a value"
                 return LineError(line, "cell-error", detail, text, self.heading(name))
@@ -263,26 +363,29 @@ def open_table(
     source: bytes | str,
     what: What,
     options: Options | None = None,
-    max_unpacked_bytes: int = MAX_UNPACKED_BYTES,
+    max_unpacked_bytes: int | None = None,
 ) -> Table:
-    """The table in a file, or in a text that is decoded already. Raises `LineError` if there is none."""
-    options = options or Options()
+    """The table in a file, or in a text that is decoded already. Raises `LineError` if there is none.
+
+    A workbook is parsed in a child process. A caller that limits its own memory passes `max_unpacked_bytes` to parse it in place.
+    """
+    options = _with_answered_columns(options or Options())
     if isinstance(source, bytes) and is_workbook(source):
-        return _of_workbook(Workbook(source, max_unpacked_bytes), what, options)
+        book = (
+            SandboxedWorkbook(source, MAX_IMPORTED)
+            if max_unpacked_bytes is None
+            else Workbook(source, max_unpacked_bytes)
+        )
+        return _of_workbook(book, what, options)
     text, encoding = (source, "") if isinstance(source, str) else decode(source, options.encoding)
     text = text.lstrip("\ufeff")
     header = find_header(delimited.header_candidates(text), what, options.columns)
     if header is None:
         raise _empty()
-    return Table(what, options, header, partial(delimited.records, text, header.record), encoding)
-
-
-def too_many_rows(line: int, max_rows: int) -> LineError:
-    """The error for a table that is too long."""
-    advice = "send it as an import job" if max_rows == MAX_IMPORTED else "split it"
-    return LineError(
-        line, "too-many-rows", f"a table can have at most {max_rows} rows: {advice}", str(max_rows)
-    )
+    table = Table(what, options, header, partial(delimited.records, text, header.record), encoding)
+    for line, title in zip(range(1, header.record.line), delimited.lines(text), strict=False):
+        table.add_title(line, title)
+    return table
 
 
 def tidy(text: str) -> str:
@@ -292,47 +395,65 @@ def tidy(text: str) -> str:
     return unicodedata.normalize("NFC", str(text)).strip(_PADDING)
 
 
-def _of_workbook(book: Workbook, what: What, options: Options) -> Table:
+def _text_of(name: str, cell: str) -> str:
+    """Quantities are not rounded to what the sheet shows. An amount keeps the unit that its format adds."""
+    if isinstance(cell, Cell) and cell.exact and name in (*_NUMBER_FIELDS, *_AMOUNT_FIELDS):
+        return tidy(f"{cell.exact} {cell.unit}") if name in _AMOUNT_FIELDS else cell.exact
+    return tidy(cell)
+
+
+def _with_answered_columns(options: Options) -> Options:
+    answered = {
+        column: name
+        for question, column in options.answers.items()
+        if (name := question.removeprefix("column-")) != question and name not in options.columns.values()
+    }
+    return replace(options, columns={**answered, **options.columns})
+
+
+def _first_records(book: Workbook | SandboxedWorkbook, sheet: str, last_line: int) -> Iterator[Record]:
+    return takewhile(lambda record: record[0] <= last_line, book.records(sheet))
+
+
+def _of_workbook(book: Workbook | SandboxedWorkbook, what: What, options: Options) -> Table:
     """The sheet that is asked for, or the one that has most of the table's columns."""
     if options.sheet and options.sheet not in book.sheets:
         detail = f"there is no sheet {options.sheet}; the sheets are {shortened(', '.join(book.sheets))}"
         raise LineError(1, "unknown-sheet", detail, options.sheet)
     found: list[tuple[Header, str]] = []
     for name in [options.sheet] if options.sheet else book.sheets:
-        first = islice(book.records(name), HEADER_SEARCH_LINES)
+        first = _first_records(book, name, HEADER_SEARCH_LINES)
         header = find_header((Candidate(line, line, cells) for line, cells in first), what, options.columns)
         if header is not None:
             found.append((header, name))
     if not found:
         raise _empty()
     best, sheet = max(found, key=lambda each: _fit(each[0], what))
-    return Table(
+    table = Table(
         what,
         options,
         best,
-        lambda: islice(book.records(sheet), best.record.line, None),
+        lambda: dropwhile(lambda record: record[0] <= best.record.line, book.records(sheet)),
         "",
         sheet,
         book.sheets,
         count_sheet_rows=partial(book.least_rows, sheet),
+        hidden_rows=book.hidden_rows[sheet],
     )
+    for line, cells in _first_records(book, sheet, best.record.line - 1) if best.record.line > 1 else ():
+        table.add_title(line, " ".join(filter(None, cells)))
+    unread = [name for name in book.sheets if name != sheet and next(book.records(name), None)]
+    if names := shortened(", ".join([*unread, *book.hidden_sheets])):
+        table.warnings.append(
+            LineView(1, "sheets-ignored", f"only the sheet {sheet} is read, not {names}", names)
+        )
+    return table
 
 
 def _fit(header: Header, what: What) -> tuple[bool, int]:
     """How well a sheet fits. One of bookings also has a seat and a login, but many columns besides."""
     ignored = sum(bool(each.strip()) for each in header.record.cells) - len(header.fields)
     return not header.missing(what), 2 * len(header.fields) - ignored
-
-
-def _is_total(record: Sequence[str]) -> bool:
-    """Whether a row has a word such as "Total", and nothing else but figures."""
-    texts = filter(None, (each[:100].strip() for each in record))
-    first = next(texts, "")
-    is_subtotal = first.endswith((" Total", " Итог", " Ergebnis"))  # as Excel labels them
-    if not is_subtotal and not _TOTAL.fullmatch(first):
-        return False
-    rest = list(texts)
-    return all(_FIGURE.fullmatch(each) for each in rest) and bool(rest or not is_subtotal)
 
 
 def _empty() -> LineError:

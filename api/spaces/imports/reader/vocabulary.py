@@ -34,6 +34,8 @@ _NAME = "name, seat name, desk name, название, наименование,
 _ROOM = "room, resource, room name, помещение, переговорная, комната, ресурс, raum, ressource"
 _LOGIN = "login, username, логин, имя пользователя, учётная запись, benutzername, anmeldename, benutzerkonto"
 _STATUS = "status, статус, состояние, zustand"
+_ACTIVE = "active, активно, активен, aktiv"
+_CANCELLED = "cancelled, canceled, отменена, отмена, storniert"
 DATE = "date, day, дата, день, число, datum, tag"
 _FIRST_DATE = (
     "start date, begin date, date from, from date, дата начала, дата с, anfangsdatum, startdatum, datum von"
@@ -99,7 +101,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "timezone": "timezone, часовой пояс, zeitzone, @history.column.timezone",
         "status": f"{_STATUS}, booking status, статус брони, статус бронирования, @history.column.status",
         "approval": "approval status, статус утверждения, genehmigungsstatus",
-        "cancelled": "cancelled, canceled, отменена, отмена, storniert",
+        "cancelled": _CANCELLED,
         "login": _LOGIN,
         "guest": "guest, guest name, гость, имя гостя, gast",
         "who": "user, who, for, booked for, person, member, employee, name, full name, пользователь, для кого, кто, сотрудник, "
@@ -116,8 +118,13 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "login": f"{_LOGIN}, user, пользователь, benutzer",
         "group": "group, team, группа, команда, gruppe",
         "unit": "unit, единица, вид, einheit",
-        "amount": "amount, balance, количество, остаток, anzahl, guthaben",
-        "expires_on": "expires_on, expires, expiry, valid until, действует до, срок действия, gültig bis",
+        "amount": "amount, balance, passes, remaining, left, количество, остаток, anzahl, guthaben",
+        "desk_days": "desk_days",
+        "room_hours": "room_hours",
+        "expires_on": "expires_on, expires, expiry, expiry date, valid until, действует до, срок действия, gültig bis",
+        "status": _STATUS,
+        "active": _ACTIVE,
+        "cancelled": _CANCELLED,
     },
     "assignments": {
         "space": _SPACE,
@@ -128,6 +135,8 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "weekdays": "weekdays, days, дни недели, дни, wochentage, tage",
         "released": "released, given away, отданные дни, freigegeben",
         "status": _STATUS,
+        "active": _ACTIVE,
+        "cancelled": _CANCELLED,
     },
     "closures": {
         "space": _SPACE,
@@ -138,6 +147,9 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "hours": f"hours, opening hours, часы, часы работы, время работы, режим работы, öffnungszeiten, öffnungszeit, {_TIME}",
         "reason": f"reason, name, holiday, причина, название, праздник, grund, anlass, feiertag, bezeichnung, {_NOTE}, "
         "description, описание, beschreibung",
+        "status": _STATUS,
+        "active": _ACTIVE,
+        "cancelled": _CANCELLED,
     },
 }  # fmt: skip
 
@@ -164,8 +176,8 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
         "@desk.csv.declined",
     },
     "pass_unit": {
-        "day": "day, days, desk day, desk days, день, дни, дней, tag, tage",
-        "room_hour": "room_hour, room hours, hour, hours, час, часы, часов, часы переговорных, stunde, stunden",
+        "day": "day, days, desk day, desk days, день, дни, дня, дней, днях, tag, tage, tagen",
+        "room_hour": "room_hour, room hours, hour, hours, h, hrs, ч, часа, часах, std, час, часы, часов, часы переговорных, stunde, stunden",
     },
     "weekday": {
         "mon": "mon, monday, пн, понедельник, mo, montag",
@@ -189,10 +201,33 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
         "quiet": "quiet, тихое, тихо, ruhig",
         "accessible": "accessible, без барьеров, barrierefrei",
     },
+    "validity": {
+        "ended": "ended, expired, terminated, void, used, истёк, истекло, закончилось, завершено, abgelaufen, beendet, gekündigt",
+        "valid": "valid, current, assigned, paid, действует, закреплено, оплачено, gültig, bezahlt",
+    },
+    "end": {
+        "never": "never, no end, no expiry, none, unlimited, indefinite, permanent, open, open-ended, ∞, -, –, —, бессрочно, никогда, "
+        "нет, nie, unbefristet, unbegrenzt, offen",
+    },
+    "holder": {"vacant": "-, –, —, free, vacant, unassigned, n/a, свободно, свободен, frei"},
+    "time": {"all-day": "all day, whole day, full day, весь день, целый день, ganztägig, ganztags, ganzer tag"},
     "hours": {"closed": "closed, закрыто, выходной, geschlossen, -, –, —"},
 }  # fmt: skip
 
-Kind = Literal["flag", "weekday", "booking", "pass_unit", "usable", "role", "attribute", "hours"]
+Kind = Literal[
+    "flag",
+    "weekday",
+    "booking",
+    "pass_unit",
+    "usable",
+    "role",
+    "attribute",
+    "validity",
+    "end",
+    "holder",
+    "time",
+    "hours",
+]
 
 _FILLER = re.compile(r"[\s_\-.:*'’\"\ufeff\u200b]")
 

@@ -9,12 +9,27 @@ const MAX_MAPPED = 200;
 const ACCEPTED = ".csv,.tsv,.txt,.xlsx,text/csv";
 const ENCODINGS = ["utf-8", "utf-16", "windows-1251", "windows-1252", "cp866", "koi8-r", "mac-cyrillic"];
 const ORDERS = ["dmy", "mdy", "ymd"];
-const DATED = ["starts", "ends", "date", "end_date", "first", "last", "expires_on"];
+const DATED = [
+  "starts",
+  "ends",
+  "date",
+  "end_date",
+  "first",
+  "last",
+  "from",
+  "until",
+  "expires_on",
+  "valid_until",
+];
 const COUNTS = ["added", "changed", "unchanged", "skipped", "as_guests"];
+const CHARGED = ["no-pass", "passes-charged"];
 const FLAGS = ["blocked", "retired"];
 
 const fieldName = (name) => (knows(`admin.column.${name}`) ? t(`column.${name}`) : name);
 const headingOf = ({ number, heading }) => heading || t("file.unnamed", { number });
+
+const placeOf = ({ line, column }) =>
+  column ? t("file.cell", { number: line, column }) : t("lineNumber", { number: line });
 
 function lineText({ code, value, detail }) {
   if (code === "column-missing")
@@ -42,13 +57,15 @@ export class TableFile {
     this.recheck = recheck;
     this.input = el("input", { type: "file", name: "file", accept: ACCEPTED, required: true });
     this.input.addEventListener("change", () => this.reset());
-    /** @type {{columns?: Record<string, string>, date_order?: string, encoding?: string, sheet?: string}} */
+    /** @type {{columns?: Record<string, string>, date_order?: string, encoding?: string, sheet?: string, answers?: Record<string, string>, paid?: boolean}} */
     this.options = {};
     this.corrected = false;
+    this.questions = new Map(); // an answered one is no longer in the response, and must stay changeable
   }
 
   reset() {
     [this.options, this.corrected] = [{}, false];
+    this.questions.clear();
   }
 
   /** The members of a request that carry the file and its corrections. */
@@ -68,33 +85,75 @@ export class TableFile {
   /** The answer to a dry run or an import, or the problem `import-refused`. */
   report({ lines = [], warnings = [], preview = [], reading = null, ...found }) {
     const done = found.dry_run === false;
+    const errors = lines.filter((line) => !line.question);
+    const notes = warnings.filter((line) => done || !line.question || line.question === "spent-passes");
+    for (const line of [...lines, ...warnings].reverse())
+      if (line.question) this.questions.set(line.question, { ...line, blocks: lines.includes(line) });
     return el(
       "div",
       { class: "table-report" },
-      lines.length > 0 &&
-        el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: lines.length }) }),
-      lines.length > 0 && lineList(lines, t("linesWrong", { count: lines.length })),
+      errors.length > 0 &&
+        el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: errors.length }) }),
+      errors.length > 0 && lineList(errors, t("linesWrong", { count: errors.length })),
+      errors.length < lines.length && el("p", { class: "warn", role: "alert", text: t("file.questions") }),
       !lines.length && counts(found),
-      reading && ignored(reading),
-      warnings.length > 0 && el("p", { class: "warn", text: t("file.warnings") }),
-      warnings.length > 0 && lineList(warnings, t("file.warnings")),
+      !done && this.questionFields([...lines, ...warnings]),
+      notes.length > 0 && el("p", { class: "warn", text: t("file.warnings") }),
+      notes.length > 0 && lineList(notes, t("file.warnings")),
       reading && !done && this.corrections(reading, lines),
       preview.length > 0 && rows(preview, done ? t("file.skipped") : t("file.preview")),
     );
   }
 
-  corrections(reading, lines) {
-    const select = (label, name, options, chosen, change) => {
-      const node = choice(options, chosen, { name });
-      node.addEventListener("change", async () => {
-        const around = node.form;
-        Object.assign(this.options, change(node.value));
-        this.corrected = true;
-        await this.recheck();
-        [...(around?.querySelectorAll("select") ?? [])].find((each) => each.name === name)?.focus();
+  /** A list whose choice is merged into the options, after which the file is checked again. */
+  select(label, name, options, chosen, change) {
+    const node = choice(options, chosen, { name });
+    node.addEventListener("change", async () => {
+      const around = node.form;
+      Object.assign(this.options, change(node.value));
+      this.corrected = true;
+      await this.recheck();
+      [...(around?.querySelectorAll("select") ?? [])].find((each) => each.name === name)?.focus();
+    });
+    return field(label, node);
+  }
+
+  questionFields(lines) {
+    const answers = this.options.answers ?? {};
+    const isOpen = (question) => question in answers || lines.some((line) => line.question === question);
+    const choiceText = (name) =>
+      name.startsWith("#") ? t("file.unnamed", { number: name.slice(1) }) : t(`choice.${name}`);
+    const fields = [...this.questions.values()]
+      .filter((line) => isOpen(line.question))
+      .sort((one, other) => one.line - other.line)
+      .map((line) => {
+        const { question, choices, blocks } = line;
+        const options = choices.map((name) => [name, choiceText(name)]);
+        const chosen = answers[question] ?? (blocks ? "" : choices[0]);
+        return this.select(
+          question === "spent-passes" ? t("file.spentPasses") : `${placeOf(line)}: ${lineText(line)}`,
+          `answer-${question}`,
+          chosen ? options : [["", t("choice.none")], ...options],
+          chosen,
+          (answer) => ({ answers: { ...answers, [question]: answer } }),
+        );
       });
-      return field(label, node);
-    };
+    if (this.options.paid || lines.some(({ code }) => CHARGED.includes(code))) {
+      const options = [
+        ["", t("choice.charge")],
+        ["paid", t("choice.paid")],
+      ];
+      fields.push(
+        this.select(t("file.paid"), "paid", options, this.options.paid ? "paid" : "", (paid) => ({
+          paid: !!paid,
+        })),
+      );
+    }
+    return fields.length > 0 && el("div", { class: "table-questions" }, fields);
+  }
+
+  corrections(reading, lines) {
+    const select = this.select.bind(this);
     const plain = (names) => [...new Set(names)].map((each) => [each, each]);
     const fields = [["", t("file.ignore")], ...reading.fields.map((each) => [each, fieldName(each)])];
     const columns = reading.columns.slice(0, MAX_MAPPED);
@@ -114,6 +173,7 @@ export class TableFile {
         ? select(t("file.sheet"), "sheet", plain(reading.sheets), reading.sheet, (sheet) => ({
             sheet,
             columns: null,
+            answers: null,
           }))
         : select(
             t("file.encoding"),
@@ -132,7 +192,8 @@ export class TableFile {
     const mapping = columns.map((each) =>
       select(headingOf(each), `column-${each.number}`, fields, each.field, (name) => remapped(each, name)),
     );
-    const open = this.corrected || lines.length > 0 || columns.some((each) => !each.field);
+    const open =
+      this.corrected || lines.some((line) => !line.question) || columns.some((each) => !each.field);
     return [
       el("div", { class: "table-fields" }, general),
       folded(t("file.columns"), el("div", { class: "table-fields" }, mapping), open),
@@ -141,8 +202,6 @@ export class TableFile {
 }
 
 function lineList(lines, label) {
-  const place = ({ line, column }) =>
-    column ? t("file.cell", { number: line, column }) : t("lineNumber", { number: line });
   return el(
     "ul",
     { class: "admin-list table-lines", tabindex: 0, "aria-label": label },
@@ -150,7 +209,7 @@ function lineList(lines, label) {
       el(
         "li",
         { data: { code: each.code } },
-        el("b", { text: place(each) }),
+        el("b", { text: placeOf(each) }),
         el("span", { text: lineText(each) }),
       ),
     ),
@@ -169,16 +228,12 @@ function counts(found) {
   );
 }
 
-function ignored({ columns }) {
-  const names = columns.filter((each) => !each.field).map(headingOf);
-  return names.length > 0 && el("p", { class: "warn", text: t("file.ignored", { names: names.join(", ") }) });
-}
-
 function rows(preview, title) {
   const names = [...new Set(preview.flatMap((each) => Object.keys({ ...each.values, ...each.before })))];
   const word = (name, text = "") => {
     if (name === "attributes")
       return text.replace(/\w+/g, (each) => (knows(`admin.${each}`) ? t(each) : each));
+    if (name === "unit" && knows(`admin.choice.${text}`)) return t(`choice.${text}`);
     return FLAGS.includes(name) && text === "yes" ? t("yes") : text;
   };
   const cell = ({ values, before }, name) =>

@@ -41,6 +41,7 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 @click.option(
     "--history", is_flag=True, help="Also import past bookings. No notifications are sent for them."
 )
+@click.option("--paid", is_flag=True, help="The bookings are paid for already, and spend no passes.")
 @table_reading.reading_options
 @context.writing
 def import_(
@@ -49,6 +50,7 @@ def import_(
     space_id: str | None,
     dry_run: bool,
     history: bool,
+    paid: bool,
     **given: Any,
 ) -> None:
     """Import people, seats, bookings and more from CSV or .xlsx.
@@ -67,6 +69,8 @@ def import_(
     """
     if history and what != "bookings":
         raise click.UsageError("--history applies only to bookings")
+    if paid and what != "bookings":
+        raise click.UsageError("--paid applies only to bookings")
     data, options = table_reading.read_file(file), table_reading.read_options(given)
 
     async def work(client: Client) -> Imported:
@@ -80,10 +84,24 @@ def import_(
                 dry_run=dry_run,
                 options=options,
                 history=history,
+                paid=paid,
                 progress=bar.show,
             )
 
-    found = context.run(work, explain)
+    async def attempt(client: Client) -> Imported | Refused:
+        try:
+            return await work(client)
+        except Refused as refused:
+            if table_reading.can_prompt(refused.problem.lines):
+                return refused
+            raise
+
+    while True:
+        found = context.run(attempt, explain)
+        lines = found.problem.lines if isinstance(found, Refused) else found.lines
+        if not isinstance(found, Refused) and not table_reading.can_prompt(lines):
+            break
+        options = table_reading.prompt_for_answers(lines, options)
     table_reading.report(found)
     context.show(found, *table_reading.summary(found))
     if found.lines:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -24,6 +26,7 @@ _NEXT = {
     "mixed-dates": "Check the dates. To import them as they are, add --date-order dmy or --date-order mdy.",
     "wrong-encoding": "Or name its encoding with --encoding.",
     "unknown-space": "Choose the space with --space ID.",
+    "no-pass": "If the bookings are paid for already, add --paid.",
     "unknown-status": "To leave the column out: --column HEADING=",
 }
 _UNCHANGED_SHOWN = 3
@@ -50,6 +53,13 @@ def reading_options(command: AnyCommand) -> AnyCommand:
             metavar="HEADING=FIELD",
             help="Read a column (by heading, or as #3) as this field; without a field, leave it out. Repeatable.",
         ),
+        click.option(
+            "--answer",
+            "answers",
+            multiple=True,
+            metavar="QUESTION=CHOICE",
+            help="Answer a question that an error or a warning has asked. Repeatable.",
+        ),
     ):
         command = option(command)
     return command
@@ -58,12 +68,33 @@ def reading_options(command: AnyCommand) -> AnyCommand:
 def read_options(given: dict[str, Any]) -> ReadOptions:
     """The values of `reading_options`."""
     columns = {}
+    if wrong := [pair for pair in given["answers"] if "=" not in pair]:
+        raise click.BadParameter(f"write {wrong[0]!r} as QUESTION=CHOICE", param_hint="--answer")
+    answers = {
+        question: choice for question, _, choice in (pair.rpartition("=") for pair in given["answers"])
+    }
     for each in given["columns"]:
         heading, sign, field = each.rpartition("=")
         if not sign:
             raise click.BadParameter(f"write {each!r} as HEADING=FIELD", param_hint="--column")
         columns[heading.strip()] = field.strip().lower()
-    return ReadOptions(columns, given["date_order"], given["encoding"], given["sheet"])
+    return ReadOptions(columns, given["date_order"], given["encoding"], given["sheet"], answers)
+
+
+def can_prompt(lines: Iterable[LineView]) -> bool:
+    """Whether these errors ask questions, and a user at a terminal can answer them."""
+    return any(line.question for line in lines) and not context.wants_json() and sys.stdin.isatty()
+
+
+def prompt_for_answers(lines: Iterable[LineView], options: ReadOptions) -> ReadOptions:
+    """The options with the user's answers to the questions among these errors."""
+    questions = {line.question: line for line in reversed(list(lines)) if line.question}
+    answers = dict(options.answers)
+    for line in reversed(questions.values()):
+        answers[line.question] = click.prompt(
+            terminal.printable(_place(line)), type=click.Choice(line.choices), err=True
+        )
+    return replace(options, answers=answers)
 
 
 def read_file(file: Path) -> bytes:
@@ -116,6 +147,8 @@ def summary(found: ImportView) -> list[str]:
         messages.append(f"{found.skipped} {would}skipped.")
     if any(each.reason == "past" for each in found.preview):
         messages.append("To import past bookings too, add --history.")
+    if found.dry_run and any(warning.code == "passes-charged" for warning in found.warnings):
+        messages.append(_NEXT["no-pass"])
     if found.as_guests:
         messages.append(f"{found.as_guests} for people without an account: as guests, under their name.")
     return messages
@@ -150,5 +183,9 @@ def _row(row: RowView) -> str:
     return f"  line {row.line}: {action}  {'; '.join(values)}"
 
 
-def _line(each: LineView) -> str:
+def _line(line: LineView) -> str:
+    return _place(line) + (f" [--answer {line.question}={'|'.join(line.choices)}]" if line.question else "")
+
+
+def _place(each: LineView) -> str:
     return f"line {each.line}{f', column {each.column}' if each.column else ''}: {each.detail}"

@@ -1,0 +1,87 @@
+"""What a row of bookings says and its import does not store: spare names, and corrections to a booking that exists."""
+
+from __future__ import annotations
+
+from deskraft.api.core.local_time import instant_of_ms, zone_of
+from deskraft.api.spaces.imports import attendees
+from deskraft.api.spaces.imports.directory import Directory
+from deskraft.api.spaces.imports.plans import Ledger
+from deskraft.api.spaces.imports.reader.errors import shortened
+from deskraft.api.spaces.imports.reader.table import Row, tidy
+from deskraft.statemachine.accounts.users.model import ERASED, User
+from deskraft.statemachine.booking.bookings.history import is_checked_in
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.rooms.model import Invitee
+from deskraft.statemachine.booking.rooms.rules import identity_of
+from deskraft.statemachine.state import State
+
+NAME_FIELDS = ("login", "who", "guest", "creator")
+NOT_CHANGED = "the booking exists already, and an import does not change it"
+
+
+def check_names(
+    state: State, row: Row, directory: Directory, ledger: Ledger, user: User | None, guest: str
+) -> None:
+    """Report the cells that name another person than the owner, or a guest whose name is shortened."""
+    for name in filter(row.get, NAME_FIELDS):
+        text = row.get(name)
+        names_user = user is not None and (
+            text == user.display_name or (name != "guest" and directory.user(state, text) is user)
+        )
+        if guest and text != guest and text.startswith(guest):
+            ledger.warn(
+                row,
+                name,
+                "name-shortened",
+                f"the guest's name is stored without its end, {shortened(text[len(guest) :])!r}",
+                guest,
+            )
+        elif text != guest and not names_user:
+            ledger.ignore(row, name)
+
+
+def has_other_note(state: State, stored: Booking, note: str) -> bool:
+    """Whether the note of a row differs from the stored one. An anonymised booking keeps none."""
+    details = state.bookings.details_of(stored)
+    return stored.user_id != ERASED and note != tidy(details.note if details else "")
+
+
+def check_corrections(
+    state: State, row: Row, directory: Directory, ledger: Ledger, stored: Booking, note: str
+) -> None:
+    """Report where a row differs from the booking that it repeats. Raises `LineError`."""
+    ledger.match_metadata(id=stored.id, checked_in="yes" if is_checked_in(state, stored) else "no")
+    created = instant_of_ms(stored.created_at_ms, zone_of(state.spaces.by_id[stored.space_id].timezone))
+    if row.get("created") != created.isoformat():
+        ledger.ignore(row, "created")
+    columns = [name for name in ("note", "description") if name in row.cells]
+    if columns and has_other_note(state, stored, note):
+        ledger.warn(
+            row,
+            columns[0],
+            "booking-not-changed",
+            f"{NOT_CHANGED}: its note is not {shortened(note)!r}",
+            note,
+        )
+    if attendees.COLUMN in row.cells and _has_other_attendees(state, row, directory, ledger, stored):
+        detail = f"{NOT_CHANGED}: its attendees are not {shortened(row.get(attendees.COLUMN))!r}"
+        ledger.warn(row, attendees.COLUMN, "booking-not-changed", detail)
+
+
+def _has_other_attendees(
+    state: State, row: Row, directory: Directory, ledger: Ledger, stored: Booking
+) -> bool:
+    if row.get(attendees.COLUMN) == (attendees.cell_of(state, stored.id) or ""):
+        return False
+    is_room = state.spaces.is_room(stored.space_id, stored.seat_id)
+    listed = attendees.read(state, row, directory, ledger, stored.id, stored.user_id, is_room=is_room)
+    meeting = state.meetings.by_booking.get(stored.id)
+    wanted = (
+        {(identity_of(invitee), at in listed.declined) for at, invitee in enumerate(listed.invitees)}
+        if listed
+        else set()
+    )
+    return wanted != {
+        (identity_of(Invitee(attendee.user_id, attendee.name, attendee.email)), attendee.status == "declined")
+        for attendee in (meeting.attendees if meeting else ())
+    }

@@ -1,0 +1,184 @@
+"""Tells the data of a table from its layout: totals, section headings, footnotes, and values that are written once for many rows.
+
+A heading fills a single cell. It is certain if it is merged across columns, names a floor or ends with a colon. Any other such row is
+data, unless its text differs in shape from the rest of its column: then the import asks, or warns if such rows are common.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+
+from deskraft.api.spaces.imports.reader.columns import Header
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.vocabulary import What
+from deskraft.api.spaces.imports.reader.workbook import Cell
+
+_TOTAL_WORD = "(?:(?:grand |sub)?totals?|sum|count|всего|(?:общий |под)?[иы]тог[ои]?|(?:gesamt|zwischen)?summe|(?:ins)?gesamt|gesamtergebnis)"
+_TOTAL = re.compile(
+    rf"{_TOTAL_WORD}(?:[^:]{{0,30}}:.*| .*)?|.* (?:total|итог|ergebnis|gesamt):?"
+    r"|\d+ (?:desks|seats|rooms|people|bookings|мест|столов|человек|plätze|personen)(?: .*)?",
+    re.IGNORECASE,
+)
+_BARE_TOTAL = re.compile(rf"{_TOTAL_WORD}(?:[^:]{{0,30}}:.*| .*\d.*)?|итого .*|\d+ .*", re.IGNORECASE)
+_FIGURE = re.compile(r"[\d\s.,:%-]*(?:(?<=\d )\w+\.?)?")
+_FLOOR_WORD = r"(?:floor|level|этаж|etage|stock(?:werk)?|[ou]g|(?:ober|unter)?geschoss)"
+_ORDINAL = r"(?:-?\d+(?:\.|st|nd|rd|th|-?[ыои]?й)?|ground|top|first|second|third|\w+th|\w+[ыои]й|(?:erst|zweit|dritt|viert|fünft)e[rs]?)"
+_FLOOR = re.compile(
+    rf"(?:{_ORDINAL} ?{_FLOOR_WORD}|{_FLOOR_WORD} №? ?-?\d+|basement|erdgeschoss|dachgeschoss):?",
+    re.IGNORECASE,
+)
+_ZONE = re.compile(
+    r"(?:zone|wing|area|section|block|зона|крыло|сектор|блок|bereich|flügel) \w+", re.IGNORECASE
+)
+# The fields in which a heading would be stored as data. Elsewhere it makes an incomplete row.
+_NAME_FIELDS: Mapping[What, tuple[str, ...]] = {
+    "seats": ("seat", "label"),
+    "people": ("login", "display_name", "first_name", "last_name"),
+    "closures": ("first",),
+}
+_INHERITED: Mapping[What, tuple[str, ...]] = {"seats": ("floor", "zone"), "bookings": ("date", "seat")}
+_SENTENCE_WORDS = 4
+
+_Shape = tuple[int, bool, int]  # a column, a trait of a text in it, and its words
+
+
+class Layout:
+    """Call `learn` with every record, and then `classify`."""
+
+    def __init__(self, what: What, header: Header, answers: Mapping[str, str]) -> None:
+        self._what, self._header, self._answers = what, header, answers
+        self._fields = {at: name for name, at in header.fields.items()}
+        self._name_columns = [at for at, name in self._fields.items() if name in _NAME_FIELDS.get(what, ())]
+        self._full_shapes: set[_Shape] = set()
+        self._lone_shapes: Counter[_Shape] = Counter()
+        self._last_line = 0
+        inherited = _INHERITED["seats"] if what == "seats" else ()
+        self._values: dict[str, Counter[str]] = {
+            name: Counter() for name in inherited if name in header.fields
+        }
+        self._first_blank: dict[str, int] = {}
+        self.title_floor = ""
+
+    def learn_title(self, text: str) -> None:
+        """The heading of the first section may stand above the header."""
+        if self._what == "seats" and _FLOOR.fullmatch(text):
+            self.title_floor = text.rstrip(":")
+
+    def learn(self, line: int, record: Sequence[str]) -> None:
+        """Note the shape of a row."""
+        self._last_line = line
+        if not self._name_columns or is_total(record):
+            return
+        filled = _filled(record)
+        shapes = [self._shape(at, filled[at]) for at in self._name_columns if at in filled]
+        if len(filled) > 1:
+            self._full_shapes.update(shapes)
+        elif not self._is_heading(record, filled):
+            self._lone_shapes.update(shapes)
+        for name, values in self._values.items() if shapes else ():
+            text = filled.get(self._header.fields[name], "")
+            values[text] += 1
+            if not text:
+                self._first_blank.setdefault(name, line)
+
+    def warnings(self) -> Iterator[LineError]:
+        """Floors and zones that seem to be written only in the first row of each."""
+        for name, values in self._values.items():
+            written = len(values) - 1
+            is_sparse = 1 < written <= values[""] and values.total() == written + values[""]
+            if is_sparse and next(iter(values)) and f"blank-{name}" not in self._answers:
+                detail = f"the empty cells may mean the {name} above them, and are left empty"
+                column = shortened(self._header.record.cells[self._header.fields[name]])
+                error = LineError(self._first_blank[name], "blank-cells", detail, "", column)
+                yield error.asking(f"blank-{name}", "empty", "above")
+
+    def classify(self, line: int, record: Sequence[str]) -> tuple[str, LineError | None]:
+        """The role of a row, as in `Row.role`, and what to report about it. The first choice of a heading is its meaning."""
+        if is_total(record):
+            return "total", None
+        filled = _filled(record)
+        if len(filled) != 1:
+            return "", None
+        (text,) = filled.values()
+        choices = ["skip", "floor", "zone", "data"] if self._what == "seats" else ["skip", "data"]
+        answer = self._answers.get(f"line-{line}", "")
+        meaning = answer if answer in choices else self._meaning(line, record, filled)
+        if meaning == "data":
+            return "", None
+        quoted = repr(shortened(text))
+        if meaning == "unclear":
+            role, code, detail = (
+                meaning,
+                "ambiguous-row",
+                f"{quoted} may be a heading or a note, rather than data",
+            )
+        elif meaning == "unusual":
+            role, code, detail = (
+                meaning,
+                "unusual-row",
+                f"{quoted} is imported, but may be a heading or a note",
+            )
+            meaning = "data"
+        else:
+            effect = "skipped" if meaning == "skip" else f"the {meaning} of the rows below it"
+            role, code, detail = "heading", "heading-row", f"{quoted} is read as a heading, and is {effect}"
+        choices.sort(key=lambda choice: choice != meaning)
+        return role, LineError(line, code, detail, text).asking(f"line-{line}", *choices)
+
+    def inherited_fields(self) -> list[str]:
+        """The fields whose empty cells repeat the one above, by the request's answers."""
+        return [
+            name for name in _INHERITED.get(self._what, ()) if self._answers.get(f"blank-{name}") == "above"
+        ]
+
+    def _meaning(self, line: int, record: Sequence[str], filled: dict[int, str]) -> str:
+        ((at, text),) = filled.items()
+        is_last, name = line == self._last_line, self._fields.get(at, "")
+        if self._what == "seats" and name in ("floor", "zone") and not is_last and not _FLOOR.fullmatch(text):
+            return name
+        if self._is_heading(record, filled):
+            return "floor" if self._what == "seats" and _FLOOR.fullmatch(text) else "skip"
+        shape = self._shape(at, text)
+        if at not in self._name_columns or self._is_plain_name(text):
+            return "data"
+        if _ZONE.fullmatch(text) and self._what == "seats":
+            return "unclear" if self._full_shapes else "unusual"
+        if shape in self._full_shapes:
+            return "data"
+        if not self._full_shapes:  # a plain list
+            return "unusual" if 2 * self._lone_shapes[shape] < self._lone_shapes.total() else "data"
+        is_common = not self._full_shapes.isdisjoint(self._lone_shapes)
+        return "unusual" if is_common or (is_last and len(text.split()) < _SENTENCE_WORDS) else "unclear"
+
+    def _is_heading(self, record: Sequence[str], filled: dict[int, str]) -> bool:
+        ((at, text),) = filled.items() or ((0, ""),)
+        cell = record[at]
+        covered = self._header.record.cells[at + 1 : at + cell.span] if isinstance(cell, Cell) else ()
+        return any(covered) or text.endswith(":") or bool(_FLOOR.fullmatch(text))
+
+    def _is_plain_name(self, text: str) -> bool:
+        """A date, a login in lower case, or a code such as "A1" is never a heading."""
+        if self._what == "people":
+            return " " not in text and (not text[0].isupper() or "@" in text)
+        return any(map(str.isdigit, text)) and (self._what == "closures" or " " not in text)
+
+    def _shape(self, at: int, text: str) -> _Shape:
+        words = len(text.split())
+        trait = text[0].isupper() if self._what == "people" else any(map(str.isdigit, text))
+        return at, trait, _SENTENCE_WORDS if words >= _SENTENCE_WORDS else min(words, 2)
+
+
+def is_total(record: Sequence[str]) -> bool:
+    """Whether a row has a label such as "Total" or "North Total", and nothing else but figures."""
+    texts = filter(None, (cell[:100].strip() for cell in record))
+    label = next(texts, "")
+    if not _TOTAL.fullmatch(label):
+        return False
+    rest = list(texts)
+    return all(map(_FIGURE.fullmatch, rest)) if rest else bool(_BARE_TOTAL.fullmatch(label))
+
+
+def _filled(record: Sequence[str]) -> dict[int, str]:
+    return {at: text for at, cell in enumerate(record) if (text := cell[:100].strip())}

@@ -1,0 +1,125 @@
+"""Reads a workbook in a child process with limited memory and time, so that no file can exhaust the node.
+
+Standard input has the file, and standard output a `_Result` as msgpack. The child imports little, to start quickly.
+"""
+
+from __future__ import annotations
+
+import resource
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from msgspec import DecodeError, Struct, msgpack
+
+from deskraft.api.spaces.imports.reader.delimited import Record
+from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
+from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, Cell, Workbook, open_archive
+from deskraft.api.spaces.imports.reader.workbook_size import sheet_too_large
+
+MAX_WORKBOOK_MEMORY_BYTES = (
+    256 * 1024 * 1024
+)  # to parse the workbook of one request: the line error sheet-too-large
+MAX_WORKBOOK_SECONDS = 10  # to parse the workbook of one request: the line error workbook-too-large
+_SPARE_ROWS = 200  # for titles, repeated headers and ruled lines
+
+_EncodedCell = str | tuple[str, bool, str, str, int]
+
+
+class _Sheet(Struct):
+    rows: list[tuple[int, list[_EncodedCell]]] = []
+    hidden_rows: set[int] = set()
+    is_truncated: bool = False
+
+
+class _Result(Struct):
+    sheets: dict[str, _Sheet] = {}
+    hidden_sheets: list[str] = []
+    error: tuple[int, str, str, str] | None = None
+
+
+class SandboxedWorkbook:
+    """Has the interface of `Workbook`, for sheets of up to `max_rows`. Blocks while the child runs. Raises `LineError`."""
+
+    def __init__(self, data: bytes, max_rows: int) -> None:
+        open_archive(data, MAX_UNPACKED_BYTES).close()  # most refusals need no process
+        command = [
+            sys.executable,
+            "-P",
+            "-m",
+            __name__,
+            str(max_rows + _SPARE_ROWS),
+            str(MAX_WORKBOOK_MEMORY_BYTES),
+        ]
+        try:
+            child = subprocess.run(  # noqa: S603 - our own module
+                command, input=data, stdout=subprocess.PIPE, timeout=MAX_WORKBOOK_SECONDS, check=True
+            )
+            result = msgpack.decode(child.stdout, type=_Result)
+        except subprocess.TimeoutExpired:
+            detail = "the workbook takes too long to read in one request: save the sheet as CSV"
+            raise LineError(1, "workbook-too-large", detail) from None
+        except (subprocess.CalledProcessError, DecodeError):
+            raise sheet_too_large() from None
+        if result.error is not None:
+            raise LineError(*result.error)
+        self._sheets, self._max_rows = result.sheets, max_rows
+        self.sheets, self.hidden_sheets = list(result.sheets), result.hidden_sheets
+        self.hidden_rows = {name: sheet.hidden_rows for name, sheet in result.sheets.items()}
+
+    def records(self, name: str) -> Iterator[Record]:
+        """The rows of a sheet that are not empty."""
+        sheet = self._sheets[name]
+        for line, cells in sheet.rows:
+            yield line, [cell if isinstance(cell, str) else Cell(*cell) for cell in cells]
+        if sheet.is_truncated:
+            raise too_many_rows(sheet.rows[-1][0], self._max_rows, has_jobs=True)
+
+    def least_rows(self, name: str) -> int:
+        """A lower bound of the rows of a sheet that have a value."""
+        return len(self._sheets[name].rows)
+
+
+def limit_memory(more_bytes: int) -> None:
+    """Make this process raise MemoryError once it has grown by so much. Has no effect without Linux's /proc."""
+    with suppress(OSError, ValueError):  # also if a lower limit is set already
+        pages = int(Path("/proc/self/statm").read_text().split()[0])
+        limit = pages * resource.getpagesize() + more_bytes
+        resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
+
+
+def _encode(cell: str) -> _EncodedCell:
+    return (str(cell), cell.is_date, cell.exact, cell.unit, cell.span) if isinstance(cell, Cell) else cell
+
+
+def _read(data: bytes, max_rows: int) -> _Result:
+    book = Workbook(data, MAX_UNPACKED_BYTES)
+    result = _Result(hidden_sheets=book.hidden_sheets)
+    for name in book.sheets:
+        sheet = result.sheets[name] = _Sheet()
+        for line, cells in book.records(name):
+            if len(sheet.rows) == max_rows:
+                sheet.is_truncated = True
+                break
+            sheet.rows.append((line, [_encode(cell) for cell in cells]))
+        sheet.hidden_rows = book.hidden_rows[name]
+    return result
+
+
+def main() -> None:
+    """Serve one file."""
+    # openpyxl would load numpy if it is installed, which doubles the start-up time.
+    sys.modules["numpy"] = None  # type: ignore[assignment]
+    max_rows, memory_bytes = map(int, sys.argv[1:])
+    limit_memory(memory_bytes)
+    try:
+        result = _read(sys.stdin.buffer.read(), max_rows)
+    except LineError as error:
+        result = _Result(error=(error.line, error.code, error.detail, error.value))
+    sys.stdout.buffer.write(msgpack.encode(result))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,232 @@
+"""Imports never guess in silence: headings, totals, gaps, units, whole days, corrections and passes."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.api.test_passes import BOOKINGS, PASSES, office  # noqa: F401
+from tests.api.test_table_files import CLOSURES, body_of, codes, stored
+from tests.api.test_table_reader import workbook
+from tests.api.test_tables import EXPORT, IMPORT, counts
+
+# ruff: noqa: F811 - the fixture `office` is imported
+
+
+async def send(node, what, table, *, dry=False, **more):
+    """The report of an import, or the problem `import-refused`."""
+    path = {"closures": CLOSURES, "passes": PASSES + "/import"}.get(what, IMPORT)
+    body = body_of(table) | more | ({"what": what, "space_id": "hq"} if path == IMPORT else {})
+    if not hasattr(node, "importer"):
+        node.importer = await node.admin()
+    response = await node.post(path + "?dry_run=true" * dry, body, node.importer)
+    view = await response.json()
+    assert response.status == 200 or "lines" in view, view
+    return view.get("table", view)
+
+
+def questions(lines):
+    return [(line["question"], line["choices"]) for line in lines if line["question"]]
+
+
+async def new_seats(node, *names):
+    return [
+        seat[1:]
+        for seat in await stored(node, "seats", "label", "label", *names)
+        if not seat[0].startswith("Desk ")
+    ]
+
+
+async def test_what_is_left_out_is_named(node):
+    view = await send(
+        node, "people", "Staff list\nLogin,Name (old),Phone\nada,Ada,101\nbob,Bob,102\nTotal,,2"
+    )
+    assert [(line["code"], line["column"], line["value"]) for line in view["warnings"]] == [
+        ("title-ignored", "", "Staff list"), ("remark-ignored", "Name (old)", "old"), ("column-ignored", "Phone", "101, 102, 2"),
+        ("rows-skipped", "", "Total"),
+    ]  # fmt: skip
+
+
+async def test_a_rare_warning_is_not_crowded_out(node):
+    rows = "".join(f"user{number},admin,\n" for number in range(150))
+    warnings = (await send(node, "people", f"login,role,staff\n{rows}last,,hq", dry=True))["warnings"]
+    assert [line["code"] for line in warnings[-2:]] == ["staff-not-imported", "more-warnings"]
+    assert len(warnings) - 1 + int(warnings[-1]["value"]) == 151
+
+
+async def test_a_workbook_is_read_as_it_is_shown(node):
+    def change(sheet):
+        for line in (3, 6):
+            sheet.merge_cells(f"A{line}:C{line}")
+        for line in (2, 4, 5):
+            sheet[f"A{line}"].number_format = "0.00"
+        sheet.row_dimensions[5].hidden = True
+        sheet.parent.create_sheet("Annex").append(["More"])
+
+    rows = (
+        ["Desk", "Zone", "Features"],
+        [1.5, "Hall"],
+        ["Second floor"],
+        [2.1, "North"],
+        [3, "North"],
+        ["Loft"],
+        ["C1", None, "quiet"],
+    )
+    view = await send(
+        node, "seats", workbook(*rows, ["Total desks", 4], change=change), answers={"line-6": "zone"}
+    )
+    assert await new_seats(node, "floor", "zone") == [
+        ("1.50", "", "Hall"), ("2.10", "Second floor", "North"), ("3.00", "Second floor", "North"), ("C1", "Second floor", "Loft"),
+    ]  # fmt: skip
+    assert [line["code"] for line in view["warnings"]] == [
+        "sheets-ignored",
+        "heading-row",
+        "hidden-rows",
+        "heading-row",
+        "rows-skipped",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("what", "table", "question", "answer", "values"),
+    [
+        (
+            "seats",
+            "Desk,Features\nNorth wing,\nN1,quiet",
+            "line-2",
+            "zone",
+            {"seat": "N1", "zone": "North wing"},
+        ),
+        ("seats", "Desk,Zone\nN1,Hall\nLast updated on 3 March,", "line-3", "skip", {"seat": "N1"}),
+        ("people", "Login,Name\nSales,\nada,Ada", "line-2", "skip", {"login": "ada"}),
+        ("closures", "Date,Reason\nMarch,\n2031-03-08,Holiday", "line-2", "skip", {"first": "2031-03-08"}),
+        ("seats", "Desk,Zone,Zone\nN1,Old,New", "column-zone", "#3", {"zone": "New"}),
+        (
+            "passes",
+            "Login,Balance (units)\nalice,3",
+            "unit",
+            "room_hour",
+            {"unit": "room_hour", "amount": "3"},
+        ),
+        ("assignments", "Desk,Login,Status\nA1,alice,Trial", "status-trial", "data", {"login": "alice"}),
+        (
+            "bookings",
+            "Date,Desk,Who\n2031-02-03,,\n,A2,alice",
+            "blank-date",
+            "above",
+            {"starts": "2031-02-03 08:00"},
+        ),
+    ],
+)
+async def test_two_plausible_readings_are_a_question(node, what, table, question, answer, values):
+    await node.register("alice")
+    ((asked, choices),) = questions((await send(node, what, table))["lines"])
+    assert asked == question and answer in choices
+    view = await send(node, what, table, dry=True, answers={question: answer})
+    (added,) = (row["values"] for row in view["preview"] if row["action"] == "added")
+    assert not view["lines"] and values.items() <= added.items()
+
+
+async def test_floors_that_are_written_once_can_be_filled_down(node):
+    table = "Floor,Desk\n1,N1\n,N2\n2,N3\n,N4"
+    assert questions((await send(node, "seats", table))["warnings"]) == [("blank-floor", ["empty", "above"])]
+    await send(node, "seats", table, answers={"blank-floor": "above"})
+    await send(node, "seats", "3 этаж\nСтол\nN5\nЧетвертый этаж\nN6\n2 мест")
+    assert await new_seats(node, "floor") == [
+        ("N1", "1"), ("N2", "1"), ("N3", "2"), ("N4", "2"), ("N5", "3 этаж"), ("N6", "Четвертый этаж"),
+    ]  # fmt: skip
+
+
+async def test_a_list_of_fixed_desks(node):
+    for login in ("anna", "boris", "clara"):
+        await node.register(login)
+    table = (
+        "Desk,Login,From,Until,Status\nFirst floor,,,,\nA1,anna,15/02/2027,31/12/9999,Active\nA2,boris,01/03/2027,never,\n"
+        "A3,clara,,,Cancelled\nA3,clara,,,Inactive\nB1,,,,\nB1,free,,,"
+    )
+    assert counts(await send(node, "assignments", table)) == (2, 0, 0, 5, 0)
+    assert await stored(node, "assignments", "login", "from", "until") == [
+        ("anna", "2027-02-15", ""),
+        ("boris", "2027-03-01", ""),
+    ]
+    view = await send(node, "assignments", "Desk,Login,Status\nA1,anna,Cancelled")
+    assert (2, "assignment-not-ended", "Status") in codes(view["warnings"])
+    view = await send(node, "assignments", "Desk,Login,From (mm/dd/yyyy)\nA3,clara,01/03/2027", dry=True)
+    assert view["preview"][0]["values"]["from"] == "2027-01-03"
+
+
+async def test_dates_without_times_are_opening_hours(node):
+    await send(node, "closures", "date,opens,closes\n2031-02-05,,\n2031-02-06,10:00,14:00")
+    table = "Desk,Date,Name\nA1,2031-02-03,Nina\nA2,2031-02-03,\nA3,04.02.2031 – 06.02.2031,Oleg"
+    assert counts(await send(node, "bookings", table)) == (3, 0, 0, 1, 3)
+    assert sorted(await stored(node, "bookings", "seat_id", "starts_at", "ends_at")) == [
+        ("A1", "2031-02-03T08:00", "2031-02-03T22:00"), ("A3", "2031-02-04T08:00", "2031-02-04T22:00"),
+        ("A3", "2031-02-06T10:00", "2031-02-06T14:00"),
+    ]  # fmt: skip
+    assert counts(await send(node, "bookings", table)) == (0, 0, 3, 1, 3)
+    view = await send(node, "bookings", "Desk,Date,Name\nA1,2031-02-05,Nina\nA1,2031-02-07 10:00,Nina")
+    assert [line["code"] for line in view["lines"]] == ["closed", "invalid-time"]
+
+
+async def test_a_corrected_booking_is_reported(node):
+    head = "Desk,Date,Time,Guest,Note,Status\nA1,2031-02-03,10-12,Nina,"
+    await send(node, "bookings", head + "Call,")
+    assert codes((await send(node, "bookings", head + "Talk,"))["warnings"]) == [
+        (2, "booking-not-changed", "Note")
+    ]
+    assert (2, "booking-not-cancelled", "Status") in codes(
+        (await send(node, "bookings", head + "Call,cancelled"))["warnings"]
+    )
+
+
+@pytest.mark.parametrize(
+    ("table", "balances"),
+    [
+        ("Login,Balance (hours)\nalice,12", {"room_hour": 12}),
+        ("Логин;Остаток, ч\nalice;1,5", {"room_hour": 1.5}),
+        ("Login,Days left,Room hours\nalice,5,2\nbob,,", {"day": 5, "room_hour": 2}),
+        ("Login,Balance\nalice,3 hours", {"room_hour": 3}),
+        ("Login;Balance;Expires\nalice;5;31.12.9999", {"day": 5}),
+    ],
+)
+async def test_balances_have_their_unit(office, table, balances):
+    assert not (await send(office.node, "passes", table))["lines"]
+    assert {
+        row["unit"]: row["balance"] for row in (await office.get("/api/v1/me/passes"))["balances"]
+    } == balances
+    assert "9999" not in str(await office.get("/api/v1/me/passes"))
+
+
+async def test_repeated_balances_do_not_refill_spent_passes(office):
+    table = "login,amount\nalice,5"
+    await send(office.node, "passes", table)
+    await office.book(2)
+    view = await send(office.node, "passes", table)
+    assert (codes(view["warnings"]), await office.left()) == ([(2, "passes-not-refilled", "")], 4)
+    view = await send(office.node, "passes", table, answers={"spent-passes": "refill"})
+    assert (codes(view["warnings"]), await office.left()) == ([(2, "passes-refilled", "")], 5)
+
+
+async def test_exported_bookings_can_be_imported_as_paid(office):
+    await office.grant(2)
+    paths = [await office.book(2), await office.book(3)]
+    table = await (await office.node.get(f"{EXPORT}?what=bookings", office.admin)).text()
+    for path in paths:
+        await office.post(path + "/cancel", token=office.alice)
+    await send(office.node, "passes", "login,amount\nalice,1")
+    view = await send(office.node, "bookings", table, dry=True)
+    assert codes(view["lines"]) == [(3, "no-pass", "")] and (2, "passes-charged", "") in codes(
+        view["warnings"]
+    )
+    assert ((await send(office.node, "bookings", table, paid=True))["added"], await office.left()) == (2, 1)
+    booking = (await office.get(f"{BOOKINGS}?status=confirmed"))["items"][0]
+    await office.post(f"{BOOKINGS}/{booking['id']}/cancel", token=office.alice)
+    assert await office.left() == 1
+
+
+async def test_a_csv_with_semicolons_has_decimal_commas(office):
+    await office.grant(1.5, unit="room_hour")
+    for delimiter, cell in (("semicolon", ";1,5;"), ("comma", ",1.5,")):
+        table = await (
+            await office.node.get(f"{PASSES}?format=csv&delimiter={delimiter}", office.admin)
+        ).text()
+        assert cell in table and (await send(office.node, "passes", table))["unchanged"] == 1
