@@ -14,7 +14,6 @@ import click
 
 from deskraft.client.cli import context, terminal
 from deskraft.offline.options import (
-    data_directories,
     read_config,
     with_config,
 )
@@ -66,8 +65,9 @@ def recover(
     nodes of cluster.yml, from the most complete one. It first shows what may be lost and asks; without a terminal
     it continues only with --yes.
 
-    Existing folders are renamed and kept. Copy each new folder to its machine and start the nodes. All sessions,
-    access tokens, invitations and password reset links are revoked, and members of the old cluster are refused.
+    The members' folders in data_dir are examined too, and then renamed and kept. Copy each new folder to its
+    machine and start the nodes. All sessions, access tokens, invitations and password reset links are revoked,
+    and members of the old cluster are refused.
 
     Use --skip when every node stops at the same command or timer. Everything else is replayed, the audit log
     records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
@@ -79,7 +79,7 @@ def recover(
       deskraft cluster recover --from data --skip 4711.0
       deskraft cluster recover --from data/n1 --from /media/saved/n4 --yes
     """
-    from deskraft.node.backup.recovery import UnfitError, best_survivor, refuse_running
+    from deskraft.node.backup.recovery import UnfitError, best_survivor, folders_to_examine, refuse_running
     from deskraft.node.backup.recovery import recover as make_cluster
     from deskraft.node.backup.skipping import interrupting_hangs
     from deskraft.node.errors import StorageError
@@ -87,8 +87,8 @@ def recover(
     if skip and resume:
         raise click.UsageError("--skip cannot be combined with --resume")
     config = read_config(config_path)
-    sources = [folder for data_dir in data_dirs for folder in data_directories(data_dir)]
     try:
+        sources = folders_to_examine(data_dirs, config)
         # First: the files of a running member cannot be read, and every other finding would be misleading.
         refuse_running(sources)
         _refuse_running(config, ())

@@ -1,5 +1,7 @@
 """Recovery from permanent quorum loss: builds a new cluster from the surviving disks.
 
+**Which folders.** Those that the operator names, and every member's folder in `data_dir`: nothing is replaced unexamined.
+
 **Which survivor.** The one whose log ends with the highest term, and of these the longest: the order by which Raft's voters check candidates
 (Ongaro & Ousterhout 2014, 5.4.1). It has everything that any survivor knows to be confirmed. Its files are replayed and proved first
 (`node.backup.verify`); those with a fault are left out. A damaged segment of the archive is taken from another survivor.
@@ -20,6 +22,7 @@ take these. Each step leaves every file that there was.
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -41,6 +44,8 @@ from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.node.storage.wal import SEGMENT_BYTES
 from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.state import State
+
+_SET_ASIDE = re.compile(r".+\.(old|new)-[0-9a-f]+")  # by an earlier recovery
 
 
 @dataclass(frozen=True)
@@ -75,6 +80,34 @@ class Recovered(NamedTuple):
     kept: list[tuple[Path, Path]]
 
 
+def folders_to_examine(named: Iterable[Path], config: Config) -> list[Path]:
+    """The named folders or the members inside them, what a recovery would replace, and the other members in `data_dir`. Raises OSError."""
+    folders = [folder for path in named for folder in _members_in(path) or [path]]
+    places = (config.data_dir / node_id for node_id in sorted(config.nodes))
+    folders += [place for place in places if place.is_dir() and any(place.iterdir())]
+    folders += [folder for folder in _members_in(config.data_dir) if _is_in_its_place(folder)]
+    unique: dict[Path, Path] = {}
+    for folder in folders:
+        unique.setdefault(folder.resolve(), folder)
+    return list(unique.values())
+
+
+def _members_in(path: Path) -> list[Path]:
+    if (path / data_directory.IDENTITY).exists():
+        return [path]
+    folders = sorted(file.parent for file in path.glob(f"*/{data_directory.IDENTITY}"))
+    return [folder for folder in folders if not _SET_ASIDE.fullmatch(folder.name)]
+
+
+def _is_in_its_place(folder: Path) -> bool:
+    """False for a copy under another name."""
+    try:
+        with ReadOnlyDisk(folder, lock=False) as disk:
+            return data_directory.owner_of(disk).node_id == folder.name
+    except StorageError:
+        return True  # so that the fault is shown
+
+
 def best_survivor(
     folders: Sequence[Path],
     segment_bytes: int = SEGMENT_BYTES,
@@ -88,7 +121,8 @@ def best_survivor(
     and unless `skip` names exactly the steps that fail.
     """
     examined: list[Examined] = []
-    disks: dict[str, str] = {}  # incarnations by the id of the member
+    disks: set[tuple[str, str]] = set()  # the id of a member, and its incarnation
+    clusters: dict[str, list[str]] = {}  # folders by cluster id
     best: Replayed | None = None
     skipped: list[Failure] = []
     for folder in folders:
@@ -98,15 +132,25 @@ def best_survivor(
         examined.append(verdict)
         if replayed is None or verdict.faults:
             continue
-        disks[replayed.identity.node_id] = replayed.identity.incarnation
+        disks.add((replayed.identity.node_id, replayed.identity.incarnation))
+        if cluster_id := replayed.journal.membership.configuration.founding:
+            clusters.setdefault(cluster_id, []).append(str(folder))
         if best is None or _end(replayed) > _end(best):
             best, skipped = replayed, failures
     if best is None:
         raise UnfitError("none of these folders can be relied on", examined)
+    if len(clusters) > 1:  # their terms and indexes cannot be compared
+        groups = "; ".join(" and ".join(group) for group in clusters.values())
+        raise UnfitError(
+            f"these folders belong to different clusters, such as before and after a recovery: {groups}. Pass only those "
+            "of one, and move the others out of data_dir",
+            examined,
+        )
     compare(intact := [each for each in examined if each.proved])
     if not all(each.proved for each in intact):
         raise UnfitError(
-            "these members contradict each other: choose one of them, and pass only its folder", examined
+            "these members contradict each other: choose one of them, pass only its folder, and move the others out of data_dir",
+            examined,
         )
     if best.state.index == 0:
         raise UnfitError("nothing has ever been written there", examined)
@@ -169,10 +213,10 @@ def _end(replayed: Replayed) -> tuple[int, int]:
     return replayed.journal.last_term, replayed.journal.last_index
 
 
-def _survivor(best: Replayed, disks: dict[str, str]) -> Survivor:
+def _survivor(best: Replayed, disks: Collection[tuple[str, str]]) -> Survivor:
     identity, journal, state, archive = best
     members = journal.membership.configuration
-    here = [id_ for id_ in members.voters if id_ in disks and members.counts(id_, disks[id_])]
+    here = {id_ for id_, incarnation in disks if id_ in members.voters and members.counts(id_, incarnation)}
     return Survivor(
         identity.node_id,
         identity.cluster,

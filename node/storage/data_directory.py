@@ -40,7 +40,7 @@ from deskraft.node.storage.wal import SEGMENT_BYTES, SegmentedLog, last_marked, 
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import VERSIONS
 
-_IDENTITY = "identity.json"
+IDENTITY = "identity.json"
 _VERSION = 1
 MIGRATE_FIRST = (
     "the data is in the format of release a7b097a, or its migration was interrupted; nothing was changed. "
@@ -91,7 +91,7 @@ def random_incarnation() -> str:
 
 def is_new(disk: Disk) -> bool:
     """Whether no member has used the directory yet (so a joining one must fetch a configuration first)."""
-    return _IDENTITY not in disk.names()
+    return IDENTITY not in disk.names()
 
 
 def read_identity(
@@ -107,13 +107,13 @@ def read_identity(
     """
     if is_new(disk):
         if last_marked(disk) or any(name.endswith((".seg", ".dsk")) for name in disk.names()):
-            raise StorageError(f"the directory holds data but no {_IDENTITY}; its owner is unknown")
+            raise StorageError(f"the directory holds data but no {IDENTITY}; its owner is unknown")
         # Before the identity, so that a member without a journal is distinguished from one that has lost it.
         mark_last(disk, last_marked(disk), 0)
         return _write_identity(
             disk, DiskIdentity(_VERSION, cluster, node_id, make_incarnation(), initial_configuration)
         )
-    identity = _parsed(disk.read(_IDENTITY))
+    identity = _parsed(disk.read(IDENTITY))
     if (identity.cluster, identity.node_id) != (cluster, node_id):
         raise StorageError(
             f"the directory belongs to member {identity.node_id} of cluster {identity.cluster}, "
@@ -131,14 +131,14 @@ def read_identity(
 def owner_of(disk: Disk) -> DiskIdentity:
     """Whose directory it is, as it is recorded: nothing is written. Raises StorageError."""
     if is_new(disk):
-        raise StorageError(f"there is no {_IDENTITY}: this is not a member's data directory")
-    return _parsed(disk.read(_IDENTITY))
+        raise StorageError(f"there is no {IDENTITY}: this is not a member's data directory")
+    return _parsed(disk.read(IDENTITY))
 
 
 def needs_migration(folder: Path) -> bool:
     """Whether the folder has data that only `deskraft migrate` opens. Damage is left for the node to report."""
     try:
-        return msgspec.json.decode((folder / _IDENTITY).read_bytes(), type=_Version).format != 0
+        return msgspec.json.decode((folder / IDENTITY).read_bytes(), type=_Version).format != 0
     except (OSError, ValueError):
         return False
 
@@ -161,9 +161,9 @@ def _parsed(raw: bytes) -> DiskIdentity:
             raise StorageError(f"the data has version {found.version}; this release reads version {_VERSION}")
         identity = msgspec.json.decode(raw, type=DiskIdentity)
     except ValueError as error:  # msgspec's own, or a text that is not UTF-8
-        raise StorageError(f"{_IDENTITY} is damaged: {error}") from error
+        raise StorageError(f"{IDENTITY} is damaged: {error}") from error
     if identity != _sealed(identity):
-        raise StorageError(f"{_IDENTITY} is damaged: its checksum does not match")
+        raise StorageError(f"{IDENTITY} is damaged: its checksum does not match")
     return identity
 
 
@@ -179,11 +179,11 @@ def _sealed(identity: DiskIdentity) -> DiskIdentity:
 def _write_identity(disk: Disk, identity: DiskIdentity) -> DiskIdentity:
     """The whole file or none of it, and durable before a vote or an entry can rest on it."""
     identity = _sealed(identity)
-    file = disk.create(_IDENTITY + ".part")
+    file = disk.create(IDENTITY + ".part")
     file.write(msgspec.json.encode(identity), 0)
     file.sync()
     file.close()
-    disk.rename(_IDENTITY + ".part", _IDENTITY)
+    disk.rename(IDENTITY + ".part", IDENTITY)
     disk.sync_directory()
     return identity
 

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import shutil
+from functools import partial
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner, Result
 
+from deskraft.console import main
 from deskraft.node.archive import segments
 from deskraft.node.backup import recovery
 from deskraft.node.backup.recovery import UnfitError, best_survivor
@@ -13,6 +17,7 @@ from deskraft.node.backup.verify import examine_directories
 from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, check_admission
+from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
@@ -65,6 +70,59 @@ def test_nothing_is_recovered_while_a_majority_is_left(tmp_path: Path) -> None:
     with pytest.raises(UnfitError, match="nothing is lost: n1 and n2 are a majority"):
         best_survivor(folders, SEGMENT_BYTES)
     assert best_survivor(folders[:1], SEGMENT_BYTES)[1].lost == ["n2", "n3"]
+
+
+def recover(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, source: str) -> Result:
+    """The command, for a cluster.yml of n1 to n3 in which no node runs."""
+    monkeypatch.setattr("deskraft.offline.recover.read_config", lambda _: config(tmp_path / "data"))
+    monkeypatch.setattr("deskraft.offline.recover._refuse_running", lambda *_: None)
+    monkeypatch.setattr(recovery, "best_survivor", partial(best_survivor, segment_bytes=SEGMENT_BYTES))
+    return CliRunner().invoke(main, ["cluster", "recover", "--from", str(tmp_path / source), "--yes"])
+
+
+@pytest.mark.parametrize("source", ["data/n1", "data", "copy"])
+def test_intact_folders_that_are_not_named_are_not_replaced(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, source: str
+) -> None:
+    """n1 lacks the last booking. An earlier recovery has left its folders."""
+    data = tmp_path / "data"
+    folders = [left_by(data, number, 1 if number == 1 else 2) for number in (1, 2, 3)]
+    shutil.copytree(folders[0], tmp_path / "copy")
+    for made in recovery.recover(
+        best_survivor(folders[:1], SEGMENT_BYTES)[1], config(tmp_path / "other")
+    ).directories:
+        made.rename(data / f"{made.name}.old-0a1b2c3d")
+    before = sorted(data.iterdir())
+    result = recover(tmp_path, monkeypatch, source)
+    assert result.exit_code == 1 and "nothing is lost: n1 and n2 and n3" in result.output, result.output
+    result = recover(tmp_path, monkeypatch, "data/n1.old-0a1b2c3d")
+    assert result.exit_code == 1 and "belong to different clusters" in result.output, result.output
+    assert sorted(data.iterdir()) == before
+
+
+@pytest.mark.parametrize("other", [2, 4], ids=["in cluster.yml", "joined later"])
+def test_a_longer_log_in_the_data_folder_is_used(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, other: int
+) -> None:
+    left_by(tmp_path / "data", 1, 1, members=FIVE)
+    left_by(tmp_path / "data", other, 2, members=FIVE)
+    result = recover(tmp_path, monkeypatch, "data/n1")
+    assert result.exit_code == 0 and f"n{other} has the longest log" in result.output, result.output
+    assert examine_directories([tmp_path / "data/n1"])[0].bookings == 2
+
+
+def test_an_earlier_disk_of_a_member_does_not_hide_its_present_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    folders = [left_by(tmp_path, 1, 1), left_by(tmp_path, 2, 1)]
+    read_identity = data_directory.read_identity
+    monkeypatch.setattr(
+        data_directory, "read_identity", lambda *args: read_identity(*args[:-1], lambda: "e" * 32)
+    )
+    earlier = left_by(tmp_path / "earlier", 2, 0)
+    with pytest.raises(UnfitError, match="nothing is lost") as refused:
+        best_survivor([*folders, earlier], SEGMENT_BYTES)
+    assert all(report.proved for report in refused.value.examined)
 
 
 def test_a_damaged_archive_does_not_cost_the_newest_entries(tmp_path: Path) -> None:
