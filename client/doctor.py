@@ -259,8 +259,14 @@ def _shifted_bookings(nodes: Mapping[str, Node]) -> Iterator[Finding]:
         lines += [
             f"deskraft move {each.id} --date {each.booked_as:%Y-%m-%d} --time {each.booked_as:%H:%M}"
             f"  # now {each.starts_at:%Y-%m-%d %H:%M}"
+            + (f", booked on {each.unrecorded_at:%Y-%m-%d %H:%M} UTC" if each.unrecorded_at else "")
             for each in space.bookings
         ]
+        if any(booking.unrecorded_at for booking in space.bookings):
+            lines.append(
+                'Those marked "booked on" assume the system\'s time zone data, which releases before 0.3.0 used. Release an upgrade '
+                "hold before you move them, and skip any that were booked through a node that was already upgraded"
+            )
         if space.count > len(space.bookings):
             lines.append("Then run the doctor again for the rest")
         yield Finding("warning", "", "time zones", text, "\n    ".join(lines))

@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
+from collections.abc import Sequence
 from datetime import timedelta, timezone
 
-from deskraft.api.core.local_time import UnknownZoneError, instant_of_cell, zone_of
+from deskraft.api.core.local_time import UnknownZoneError, instant_of_cell, instant_of_ms, zone_of
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.zone_offsets import offsets_of
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, Replica, UnavailableError
+from deskraft.node.runtime.machine import overridden_timezone
 from deskraft.node.runtime.timers import until_next
 from deskraft.statemachine.booking.bookings.history import placed_at_ms
 from deskraft.statemachine.booking.bookings.model import Booking
@@ -18,13 +20,14 @@ from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
 from deskraft.statemachine.spaces.spaces.closing import offset_at
 from deskraft.statemachine.spaces.spaces.model import Offsets, Space
 from deskraft.statemachine.spaces.spaces.rules import live_bookings_of_seat
-from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
+from deskraft.statemachine.spaces.time_zones.model import NoteZoneData, ZoneData
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from deskraft.wire.cluster import ShiftedBookingView, ShiftedSpaceView
 
 MAX_SHIFTED_LISTED = 500  # bookings of one space in a diagnosis; `count` is the total
 POLL_SECONDS = 1.0
+FIRST_RECORD_MS = 2_000  # a booking this shortly before the first record was made with the recorded data
 STARTUP_SECONDS, STARTUP_POLL_SECONDS = 10.0, 0.05  # so that a new cluster comes to rest at once
 
 log = logging.getLogger("deskraft.node")
@@ -61,34 +64,50 @@ async def note_zones(replica: Replica, noted: set[str]) -> None:
 
 
 async def shifted_spaces(state: State, now_ms: int) -> list[ShiftedSpaceView]:
-    """The spaces with bookings that have not begun, and whose local time by this node's data is not the one that was booked."""
-    found = []
+    """The spaces with bookings that have not begun, and whose local time by this node's data is not the one that was booked.
+
+    The log records the data only from version 3 on. Bookings from before the first record are compared with the system's database.
+    """
+    recorded_ms = min((history[0].since_ms for history in state.zone_data.values()), default=now_ms)
+    spaces = []
     async for space in paced(list(state.spaces.by_id.values()), 1):
-        history = state.zone_data.get(space.timezone, ())
-        offsets = _offsets(space.timezone) if history else ()
-        if not offsets or all(each.offsets == offsets for each in history):
+        offsets, history = _offsets(space.timezone), state.zone_data.get(space.timezone, ())
+        system_zone = overridden_timezone(space.timezone) if offsets else None
+        system = offsets_of(system_zone) if system_zone else offsets
+        if not offsets or (system == offsets and all(data.offsets == offsets for data in history)):
             continue
         shifted = []
         async for seat_id in paced(list(state.occupancy.seat_ids(space.id)), 1):
             for booking in live_bookings_of_seat(state, space.id, seat_id, now_ms):
-                placed_ms = placed_at_ms(state, booking)
-                used = next((each for each in reversed(history) if each.since_ms <= placed_ms), history[0])
-                was, now = (offset_at(each, booking.start_cell) for each in (used.offsets, offsets))
-                if was != now and booking.start_cell * CELL_MS > now_ms:
+                placed_ms, start = placed_at_ms(state, booking), booking.start_cell
+                was, now = offset_at(system, start), offset_at(offsets, start)
+                is_assumed = was != now and placed_ms < recorded_ms - FIRST_RECORD_MS
+                if not is_assumed:
+                    was = offset_at(_offsets_used(history, placed_ms) or offsets, start)
+                if was != now and start * CELL_MS > now_ms:
                     # Those that move later go last first, so that none runs into its neighbour.
-                    shifted.append(
-                        (-booking.start_cell if was > now else booking.start_cell, booking.id, booking, was)
-                    )
+                    shifted.append((-start if was > now else start, booking.id, booking, was, is_assumed))
         if shifted:
-            views = [_view(space, booking, was) for *_, booking, was in sorted(shifted)[:MAX_SHIFTED_LISTED]]
-            found.append(ShiftedSpaceView(space.id, space.timezone, len(shifted), views))
-    return found
+            views = [_view(state, space, *row[2:]) for row in sorted(shifted)[:MAX_SHIFTED_LISTED]]
+            spaces.append(ShiftedSpaceView(space.id, space.timezone, len(shifted), views))
+    return spaces
 
 
-def _view(space: Space, booking: Booking, booked_offset: int) -> ShiftedBookingView:
+def _offsets_used(history: Sequence[ZoneData], at_ms: int) -> Offsets:
+    """The last that were recorded by then, or else the first; empty without a record."""
+    earlier = [data for data in history if data.since_ms <= at_ms] or history[:1]
+    return earlier[-1].offsets if earlier else ()
+
+
+def _view(
+    state: State, space: Space, booking: Booking, booked_offset: int, is_assumed: bool
+) -> ShiftedBookingView:
     booked_zone = timezone(timedelta(minutes=booked_offset * CELL_MINUTES))
-    starts = (instant_of_cell(booking.start_cell, zone) for zone in (zone_of(space.timezone), booked_zone))
-    return ShiftedBookingView(booking.id, booking.seat_id, *starts)
+    now, booked = (
+        instant_of_cell(booking.start_cell, zone) for zone in (zone_of(space.timezone), booked_zone)
+    )
+    placed_at = instant_of_ms(placed_at_ms(state, booking)) if is_assumed else None
+    return ShiftedBookingView(booking.id, booking.seat_id, now, booked, placed_at)
 
 
 def _offsets(name: str) -> Offsets:

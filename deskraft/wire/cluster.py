@@ -184,12 +184,17 @@ class CertificateView(Struct, frozen=True):
 
 
 class ShiftedBookingView(Struct, frozen=True):
-    """A booking's start as the clocks show it now, and as they showed it when it was booked."""
+    """A booking's start as the clocks show it now, and as they showed it when it was booked.
+
+    `unrecorded_at` is when it was booked, if that was before the cluster recorded its time zone data. `booked_as` then assumes the
+    system's database, which releases before 0.3.0 used.
+    """
 
     id: str
     seat_id: str
     starts_at: Instant
     booked_as: Instant
+    unrecorded_at: Instant | None = None
 
 
 class ShiftedSpaceView(Struct, frozen=True):

@@ -6,6 +6,7 @@ import os
 import resource
 import zoneinfo
 from contextlib import suppress
+from functools import cache
 from importlib.metadata import version
 from importlib.resources import files
 from pathlib import Path
@@ -49,8 +50,26 @@ def _bundled_version() -> str:
 def prefer_newer_timezone_data() -> None:
     """Search the package `tzdata` first if the system's database is older. An explicit `PYTHONTZPATH` is left alone."""
     if "PYTHONTZPATH" not in os.environ and "" < timezone_data() < _bundled_version():
-        zoneinfo.reset_tzpath([str(files("tzdata") / "zoneinfo"), *zoneinfo.TZPATH])
+        zoneinfo.reset_tzpath([_bundled_folder(), *zoneinfo.TZPATH])
         zoneinfo.ZoneInfo.clear_cache()
+
+
+def overridden_timezone(name: str) -> zoneinfo.ZoneInfo | None:
+    """A zone by the system's database, if the package `tzdata` is preferred to it. Releases before 0.3.0 used this one."""
+    if zoneinfo.TZPATH[:1] != (_bundled_folder(),):
+        return None
+    paths = (Path(folder, name) for folder in zoneinfo.TZPATH[1:])
+    return next((_read_timezone(path) for path in paths if path.is_file()), None)
+
+
+@cache
+def _read_timezone(path: Path) -> zoneinfo.ZoneInfo:
+    with path.open("rb") as file:
+        return zoneinfo.ZoneInfo.from_file(file)
+
+
+def _bundled_folder() -> str:
+    return str(files("tzdata") / "zoneinfo")
 
 
 def knows_timezone(name: str) -> bool:

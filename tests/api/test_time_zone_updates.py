@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+import zoneinfo
+from collections.abc import Callable, Iterator, Sequence
+from importlib.resources import files
+from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import msgspec
@@ -14,6 +17,7 @@ from deskraft.api.spaces.time_zones import note_zones
 from deskraft.client.doctor import Examined, findings
 from deskraft.client.doctor import Node as Examinee
 from deskraft.client.models import Diagnosis
+from deskraft.node.runtime.machine import prefer_newer_timezone_data
 from scripts.tools.model.derived import differences
 from tests.api.conftest import Node
 from tests.api.test_admin_spaces import book, good
@@ -76,4 +80,53 @@ async def test_shifted_bookings_are_named_and_can_be_moved_back(
         answer = await node.post(f"/api/v1/bookings/{booking_id}/move", {"date": day, "time": clock}, admin)
         moved[booking_id] = (await good(answer))["starts_at"]
     assert [moved[each] for each in ids] == [f"2026-12-01T{each}:00{offset}" for each in times]
+    assert await advice(node) == []
+
+
+@pytest.fixture
+def upgrade(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[], None]]:
+    """The system's old database has Moscow at UTC+2. Calling this switches to the package, as 0.3.0 does."""
+    (tmp_path / "tzdata.zi").write_text("# version 2011a\n", encoding="utf-8")
+    (tmp_path / "Europe").mkdir()
+    (tmp_path / "Europe/Moscow").write_bytes((files("tzdata") / "zoneinfo/Africa/Maputo").read_bytes())
+    monkeypatch.delenv("PYTHONTZPATH", raising=False)
+    before = zoneinfo.TZPATH
+
+    def use(folders: Sequence[Path | str]) -> None:
+        zoneinfo.reset_tzpath(folders)
+        ZoneInfo.clear_cache()
+        clear_zones()
+
+    def switch() -> None:
+        prefer_newer_timezone_data()
+        clear_zones()
+
+    use([tmp_path])
+    yield switch
+    use(before)
+
+
+async def test_bookings_from_before_the_first_record_are_named(
+    node: Node, upgrade: Callable[[], None]
+) -> None:
+    alice = await node.user()
+    booking = await good(await book(node, alice, starts_at="2026-12-01T10:00:00+02:00"), 201)
+    node.replica.advance(60)
+    assert await advice(node) == []
+    upgrade()
+    command = (
+        f"deskraft move {booking['id']} --date 2026-12-01 --time 10:00  # now 2026-12-01 11:00, booked on "
+    )
+    assert command in (await advice(node))[0], "while the upgrade is held, nothing is recorded"
+
+    await good(await book(node, alice, seat_id="A2", starts_at="2026-12-01T10:00:00+03:00"), 201)
+    await note_zones(node.replica, set())
+    node.replica.advance(60)
+    (text,) = await advice(node)
+    assert command in text and "future bookings in hq: 1" in text
+    await good(
+        await node.post(
+            f"/api/v1/bookings/{booking['id']}/move", {"date": "2026-12-01", "time": "10:00"}, alice
+        )
+    )
     assert await advice(node) == []
