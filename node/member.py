@@ -23,6 +23,8 @@ from deskraft.node.raft.membership import Change, MemberEntry, Role
 from deskraft.node.raft.program import Program
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES, Failure
 from deskraft.node.replica import (
+    NO_LEADER,
+    READS_FAIL,
     ChangeResult,
     DiskFullError,
     NotYetError,
@@ -488,14 +490,14 @@ class Member:
         if core.leader_id is None:
             if others := sorted(self._driver.other_rules):
                 return f"an incompatible build runs on {', '.join(others)}: install compatible releases on all nodes"
-            return core.bootstrap_check.why_waiting() or "no leader is known"
+            return core.bootstrap_check.why_waiting() or NO_LEADER
         if not core.state.bootstrapped:
             return "the cluster has not been bootstrapped yet"
         lag = core.guard.commit_index - core.applied_index
         if lag > LAG_LIMIT_ENTRIES:
             return f"this node is {lag} entries behind"
         if not self._reads_work(time.monotonic()):
-            return "no linearizable read has succeeded recently"
+            return READS_FAIL
         index_is_overdue = (
             not self.archive.has_redacted(core.state)
             and core.now_ms() > core.state.archive.mark.redacted_at_ms + FORGOTTEN_WITHIN_MS

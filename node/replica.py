@@ -25,6 +25,10 @@ from deskraft.wire.cluster import ClusterStatus
 if TYPE_CHECKING:
     from deskraft.node.archive.reader import ArchiveReader
 
+# Reasons of `not_ready_because` for which the node still serves the page and stale reads.
+NO_LEADER = "no leader is known"
+READS_FAIL = "no linearizable read has succeeded recently"
+
 
 class DiskFullError(UnavailableError):
     """Nothing was executed: it would make the state grow, and fewer than a quorum of the members have their reserve of disk."""

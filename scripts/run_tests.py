@@ -56,6 +56,8 @@ PROGRAMS = {
     "chromium": "the tests of the web page",
     "chromium-headless-shell": "quicker tests of the web page",
     "nginx": "the tests behind a proxy",
+    "haproxy": "the nightly tests behind a proxy",
+    "caddy": "the same",
     "faketime": "faults with wrong clocks",
     "strace": "faults with failing disks",
     "prometheus": "the alerts and the dashboard",
@@ -63,7 +65,7 @@ PROGRAMS = {
 HELP = """\
 usage: ./scripts/test [quick | coverage | PYTEST ARGUMENT…]
 
-Installs all that the tests need into .venv, nats-server, chromium, nginx, faketime, strace and prometheus by apt-get where it can,
+Installs all that the tests need into .venv, nats-server, chromium, three proxies, faketime, strace and prometheus by apt-get where it can,
 and runs every check: ruff (rules and format), mypy (strict), import-linter (the layers), biome and tsc (the web page), pytest.
 
   ./scripts/test                         everything, about 25 minutes on two cores

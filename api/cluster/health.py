@@ -20,6 +20,7 @@ from deskraft.api.core.transport.client_address import is_from_this_machine
 from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
+from deskraft.node.replica import NO_LEADER, READS_FAIL
 from deskraft.statemachine.cluster.flags import BACKUPS_CHOSEN, REGISTRATION_SEEDED
 from deskraft.wire.cluster import (
     ClusterStatus,
@@ -33,6 +34,7 @@ from deskraft.wire.cluster import (
 )
 
 REQUIRE_HEADER = "Deskraft-Require"
+ALLOW_HEADER = "Deskraft-Allow"
 SETUP_MS = 3_000  # after the bootstrap
 
 
@@ -125,10 +127,12 @@ async def livez(context: RequestContext, _: None) -> web.Response:
 @ROUTES.get("/readyz", "Whether the node can serve", {200: ReadyView}, access="node")
 async def readyz(context: RequestContext, _: None) -> web.Response:
     """With the header `Deskraft-Require: archive` it must also have built the index of its archive: ask that before you stop the next
-    member.
+    member. With `Deskraft-Allow: read-only` a node that only lacks a majority counts as ready.
     """
     replica = context.services.replica
     reason = "The node is stopping." if replica.stopping else replica.not_ready_because()
+    if _allows_read_only(context) and reason in (NO_LEADER, READS_FAIL) and replica.state.bootstrapped:
+        reason = None
     if reason is None and _is_setting_up(context.services):
         reason = "the new cluster is being set up"
     if reason is None and _requires_archive(context) and replica.archive.is_indexing(replica.state):
@@ -144,6 +148,13 @@ def _requires_archive(context: RequestContext) -> bool:
     if required not in (None, "archive"):
         raise parameter_error(REQUIRE_HEADER, "must be archive")
     return required is not None
+
+
+def _allows_read_only(context: RequestContext) -> bool:
+    allowed = context.request.headers.get(ALLOW_HEADER)
+    if allowed not in (None, "read-only"):
+        raise parameter_error(ALLOW_HEADER, "must be read-only")
+    return allowed is not None
 
 
 def _is_setting_up(services: Services) -> bool:

@@ -77,11 +77,16 @@ spec:
             - {name: raft, containerPort: 7001}
             - {name: api, containerPort: 8001}
             - {name: metrics, containerPort: 9101}
-          # Restart on /livez only: a restart does not bring back a quorum.
-          startupProbe: {httpGet: {path: /livez, port: api}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 60}
-          livenessProbe: {httpGet: {path: /livez, port: api}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 12}
-          readinessProbe:  # the header holds a rollout until the pod has indexed its archive
+          # A new pod holds a rollout until it has joined a majority and indexed its archive.
+          # It may wait for weeks, because a restart does not bring back a majority.
+          startupProbe:
             httpGet: {path: /readyz, port: api, httpHeaders: [{name: Deskraft-Require, value: archive}]}
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 1000000
+          livenessProbe: {httpGet: {path: /livez, port: api}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 12}
+          readinessProbe:  # a pod that loses the majority stays in the Service, and serves the read-only page
+            httpGet: {path: /readyz, port: api, httpHeaders: [{name: Deskraft-Allow, value: read-only}]}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2

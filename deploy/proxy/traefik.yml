@@ -17,14 +17,21 @@ http:
     deskraft-retry:
       retry: {attempts: 3}
   services:
-    deskraft:
+    deskraft:  # without a majority no node is ready, and those that are alive serve the read-only page
+      failover: {service: deskraft-ready, fallback: deskraft-alive}
+    deskraft-ready:
       loadBalancer:
         serversTransport: deskraft
         healthCheck: {path: /readyz, interval: 4s, timeout: 3s}
-        servers:  # nodes without `tls`: http://, and no rootCAs
+        servers: &nodes  # nodes without `tls`: http://, and no rootCAs
           - url: https://10.0.0.1:8001
           - url: https://10.0.0.2:8001
           - url: https://10.0.0.3:8001
+    deskraft-alive:
+      loadBalancer:
+        serversTransport: deskraft
+        healthCheck: {path: /livez, interval: 4s, timeout: 3s}
+        servers: *nodes
   serversTransports:
     deskraft:
       serverName: desks.example.org

@@ -385,6 +385,11 @@ async def test_liveness_readiness_and_cluster(node: Node) -> None:
     node.replica.not_ready = "no leader is known"
     problem = await expect_problem(await node.get("/readyz"), 503, "unavailable")
     assert problem["detail"] == "no leader is known"
+    read_only = {"Deskraft-Allow": "read-only"}
+    assert (await node.client.get("/readyz", headers=read_only)).status == 200
+    assert (await node.client.get("/readyz", headers={"Deskraft-Allow": "all"})).status == 422
+    node.replica.not_ready = "this node is installing a snapshot"
+    assert (await node.client.get("/readyz", headers=read_only)).status == 503
     node.replica.not_ready = None
     answer = await node.get("/api/v1/cluster", await node.admin())
     cluster = await answer.json()

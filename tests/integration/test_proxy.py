@@ -10,16 +10,21 @@ import socket
 import subprocess
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
+import yaml
 from aiohttp.abc import AbstractResolver, ResolveResult
 
+from deskraft.api.app import API_ROUTES
 from deskraft.node.config.authority import Authority
 from deskraft.node.transport.certificates import trusting
 from scripts.tools.cluster.cluster import (
+    ADMIN_LOGIN,
+    ADMIN_PASSWORD,
     ROOT,
     ProcessCluster,
     die_with_parent,
@@ -61,6 +66,7 @@ def configuration(name: str, port: int, cluster: ProcessCluster) -> str:
     } | {f"10.0.0.{number}:8001": node.api for number, node in enumerate(cluster, start=1)}
     for theirs, ours in own.items():
         text = text.replace(theirs, ours)
+    assert "10.0.0." not in text, "a sample address is left"
     return text
 
 
@@ -146,7 +152,7 @@ async def request(
     ["nginx", *(pytest.param(name, marks=pytest.mark.nightly) for name in ("caddy", "haproxy", "traefik"))],
 )
 async def test_people_behind_a_proxy(tmp_path: Path, name: str) -> None:
-    """They log in on the page, cannot hide their addresses, get events live, and are served when a node has died."""
+    """They log in on the page, cannot hide their addresses, get events live, upload large files, and are served when one node has died, and two."""
     installed(name)
     (port,) = free_ports(1)
     origin = f"https://{NAME}:{port}"
@@ -178,6 +184,8 @@ async def test_people_behind_a_proxy(tmp_path: Path, name: str) -> None:
                 while booked.encode() not in (line := await stream.content.readline()):
                     assert line, "the stream has ended"
 
+        await check_uploads(people)
+
         if name != "nginx":
             await cluster.wait_until(lambda: polled(cluster), PATIENCE_SECONDS, "/readyz is not polled")
         cluster["n1"].kill()
@@ -190,6 +198,71 @@ async def test_people_behind_a_proxy(tmp_path: Path, name: str) -> None:
             return statuses == {200}
 
         await cluster.wait_until(served, PATIENCE_SECONDS, "requests still go to the dead node")
+
+        cluster["n2"].kill()
+
+        async def stays_read_only() -> bool:
+            """For longer than a health check's interval, and than nginx skips a node."""
+            for _ in range(12):
+                if not await is_read_only(people):
+                    return False
+                await asyncio.sleep(0.5)
+            return True
+
+        await cluster.wait_until(stays_read_only, PATIENCE_SECONDS, "the survivor is not used")
+        async with people.post("/book", json=booking, headers=token) as answer:
+            assert (answer.status, answer.content_type) == (503, "application/problem+json")
+
+
+async def check_uploads(people: aiohttp.ClientSession) -> None:
+    """The largest bodies that a node takes reach it, so that it finds the unknown field."""
+    admin = {"login": ADMIN_LOGIN, "password": ADMIN_PASSWORD}
+    async with await request(people, "/api/v1/auth/login", {}, admin) as answer:
+        headers = {"Authorization": f"Bearer {(await answer.json())['access_token']}"}
+    headers["Content-Type"] = "application/json"
+    largest = max(API_ROUTES, key=lambda route: route.max_body_bytes)
+    imports = next(route for route in API_ROUTES if route.path == "/api/v1/admin/import")
+    for route in (imports, largest):
+        body = BytesIO(b'{"x":"%s"}' % (b"x" * (route.max_body_bytes - len('{"x":""}'))))
+        path = route.path.replace("{space_id}", "hq")
+        async with people.request(route.method, path, data=body, headers=headers) as answer:
+            assert (answer.status, answer.content_type) == (422, "application/problem+json"), path
+
+
+async def is_read_only(people: aiohttp.ClientSession) -> bool:
+    """Whether the page gets what it needs without a majority: itself, a node's own 503, and stale reads."""
+    expected = {
+        "/readyz": (503, "application/problem+json"),
+        "/": (200, "text/html"),
+        "/api/v1/spaces?consistency=stale": (200, "application/json"),
+    }
+    for path, response in expected.items():
+        async with people.get(path) as answer:
+            if (answer.status, answer.content_type) != response:
+                return False
+    return True
+
+
+async def test_the_probes_of_kubernetes_keep_the_last_pod_in_the_service(tmp_path: Path) -> None:
+    """Without a majority the startup probe fails, so a rollout stops at a new pod."""
+    *_, stateful = yaml.safe_load_all((ROOT / "deploy/kubernetes/deskraft.yml").read_text(encoding="utf-8"))
+    (container,) = stateful["spec"]["template"]["spec"]["containers"]
+    async with running_cluster(tmp_path) as cluster:
+
+        async def passes(probe: str) -> bool:
+            get = container[probe]["httpGet"]
+            headers = {header["name"]: header["value"] for header in get.get("httpHeaders", ())}
+            async with cluster.session.get(cluster["n3"].url + get["path"], headers=headers) as answer:
+                return answer.status == 200
+
+        async def lacks_majority() -> bool:
+            return not await passes("startupProbe")
+
+        await cluster.wait_until(lambda: passes("startupProbe"), PATIENCE_SECONDS, "it does not start")
+        cluster["n1"].kill()
+        cluster["n2"].kill()
+        await cluster.wait_until(lacks_majority, PATIENCE_SECONDS, "it is ready without a majority")
+        assert await passes("readinessProbe") and await passes("livenessProbe")
 
 
 async def polled(cluster: ProcessCluster) -> bool:
