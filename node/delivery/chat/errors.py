@@ -13,6 +13,19 @@ from deskraft.node.delivery.mail.content import plain
 MAX_REASON_CHARACTERS = 140  # of a chat's own words
 _WORD = re.compile(rb"[a-z_]{1,64}")
 _SECRET = re.compile(r"[^/?&=:]{16,}")  # a part of a chat's URL that is long enough to be its token
+# Errors that come with status 400 although they are about the destination. Current Mattermost wraps a deleted hook's error in
+# `general` (server/channels/web/webhook.go), and uses `decode` for a message that it cannot read.
+_GONE_CODES = frozenset(
+    {
+        "web.incoming_webhook.general.app_error",
+        "web.incoming_webhook.invalid.app_error",
+        "WorkflowTriggerIsNotEnabled",  # Teams: the flow is off, suspended or deleted
+    }
+)
+_GONE_IN_TELEGRAM = re.compile(
+    r"chat not found|thread not found|chat was deactivated|not enough rights|have no rights|need administrator rights"
+    r"|CHAT_WRITE_FORBIDDEN|TOPIC_(CLOSED|DELETED)"
+)
 
 
 @dataclass(frozen=True)
@@ -25,6 +38,7 @@ class ChatError:
 
 
 class _Details(msgspec.Struct):
+    code: object = None
     message: str = ""
     retry_after: int = 0
     migrate_to_chat_id: int = 0
@@ -33,6 +47,7 @@ class _Details(msgspec.Struct):
 class _Body(msgspec.Struct):
     description: str = ""  # Telegram
     parameters: _Details = msgspec.field(default_factory=_Details)  # Telegram
+    id: object = None  # Mattermost
     message: str = ""  # Mattermost
     error: _Details | str = ""  # Teams
 
@@ -52,9 +67,11 @@ def chat_error(body: bytes, url: str) -> ChatError:
     for secret in _SECRET.findall(f"{parts.path}?{parts.query}"):
         reason = reason.replace(secret, "(secret)")
     reason = plain(reason)[:MAX_REASON_CHARACTERS]
+    code = found.id if isinstance(found.error, str) else found.error.code
+    is_gone = (isinstance(code, str) and code in _GONE_CODES) or _GONE_IN_TELEGRAM.search(found.description)
     moved_to = found.parameters.migrate_to_chat_id
     return ChatError(
         f"{reason}; the new chat_id is {moved_to}" if moved_to else reason,
         max(found.parameters.retry_after, 0) * 1000 or None,
-        bool(moved_to) or "chat not found" in reason,
+        bool(moved_to or is_gone),
     )

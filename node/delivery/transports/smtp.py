@@ -45,6 +45,8 @@ FIRST_PERMANENT = 500
 _ABOUT_THE_SENDER = re.compile(
     r"""
     (421|432|530)\b                   # closing; too many connections; not logged in
+    | 430\b                           # Exchange Online: it cannot open the sender's mailbox
+    | 550\ 5\.7\.60\b                 # Exchange: no permission to send as the sender
     | 554\ 5\.2\.0\b                  # Exchange Online: the daily limit
     | 554\ 5\.2\.2\b.*STOREDRV        # Exchange Online: the sender's mailbox is full
     | 550\ 5\.2\.25[1-5]\b            # Exchange Online: throttled

@@ -53,7 +53,9 @@ PLAIN_JSON = "application/json"  # for chats, which know nothing of events
 USER_AGENT = "Deskraft-Webhooks/1"
 GONE = 410
 SERVES_NOBODY = frozenset({429, 502, 503, 504})  # another event would fare no better
-CHAT_SERVES_NOBODY = frozenset({401, 403, 404})  # the token is revoked, or the channel is gone
+CHAT_SERVES_NOBODY = frozenset(
+    {401, 403, 404, 501}
+)  # the token is revoked, the channel is gone, or hooks are off
 
 _DELTA_SECONDS = re.compile(r"[0-9]{1,10}")
 

@@ -39,6 +39,8 @@ def is_away(result: Result) -> bool:
         "554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException",
         "554 5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException",
         "550 5.2.251 Sender throttled due to continuous mailbox full errors.",
+        "430 4.2.0 STOREDRV; mailbox logon failure",
+        "550 5.7.60 SMTP; Client does not have permissions to send as this sender",
         "432 4.3.2 Concurrent connections limit exceeded.",
         "550 5.4.5 Daily user sending limit exceeded.",
     ],
