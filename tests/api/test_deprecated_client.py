@@ -6,6 +6,7 @@ import json
 import pkgutil
 import warnings
 from datetime import UTC, datetime
+from unittest.mock import AsyncMock
 
 import msgspec
 import pytest
@@ -18,7 +19,7 @@ from tests.api.conftest import PASSWORD
 
 with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
     from deskraft.compat import client as package
-    from deskraft.compat.client import answers, places
+    from deskraft.compat.client import aio, answers, places, sync, webhooks
 
 
 @pytest.fixture
@@ -61,6 +62,43 @@ async def test_former_methods(node, url):
         hours = (await client.space("hq")).hours
         assert hours["mon"] == dict(hours)["mon"] == hours.get("mon") == models.Hours("08:00", "22:00")
         assert "sun" in hours and "keys" not in hours and len(hours.items()) == 7
+
+
+async def test_the_former_package_returns_lists(node, url, monkeypatch):
+    monkeypatch.setattr(
+        "deskraft.api.delivery.sinks.webhook_tools.refuse_entry", AsyncMock()
+    )  # nothing is sent
+    admin = await node.admin()
+    await node.patch("/api/v1/admin/spaces/hq/seats/A1", {"attributes": ["monitor"]}, admin)
+    hook = await node.post(
+        "/api/v1/admin/webhooks", {"url": "https://127.0.0.1:9/", "space_ids": ["hq"]}, admin
+    )
+    assert hook.status == 201
+
+    def blocking():
+        with sync.Client(url, token=admin) as client:
+            return (
+                next(space for space in client.spaces() if space.id == "hq"),
+                client.premises.space("hq").space,
+                client.webhooks.all()[0],
+            )
+
+    async with aio.Client(url, token=admin) as client:
+        results = (
+            await client.space("hq"),
+            (await client.premises.space("hq")).space,
+            (await client.webhooks.all())[0],
+        )
+        rotated = await client.webhooks.rotate(results[2].id)
+    for *spaces, webhook in (results, await asyncio.to_thread(blocking)):
+        for space in spaces:
+            (seat,) = (seat for seat in space.seats if seat.attributes == ["monitor"])
+            assert isinstance(space, answers.Space) and isinstance(seat, answers.Seat)
+        assert (webhook.types, webhook.space_ids) == ([], ["hq"])
+    assert rotated.space_ids == ["hq"] and isinstance(rotated, webhooks.Webhook)
+    assert answers.Seat("A1", "A1").attributes == []
+    async with AsyncClient(url) as client:
+        assert (await client.space("hq")).seats[0].attributes == ("monitor",), "as since 0.2.0"
 
 
 async def test_former_keys_of_json(node, url, tmp_path):

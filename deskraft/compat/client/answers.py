@@ -15,7 +15,6 @@ from deskraft.client.models import (
     Member,
     Problem,
     Receipt,
-    Seat,
     SeatDay,
     SeatHistory,
     Series,
@@ -34,6 +33,7 @@ from deskraft.client.models import (
 )
 
 from ._constructors import former
+from ._lists import with_lists
 from .places import Hours, Outage, Policy, SpecialDays
 
 __all__ = [
@@ -87,12 +87,13 @@ __all__ = [
 
 BookingStatus = Literal["confirmed", "cancelled", "completed", "released"]
 Role = Literal["leader", "follower", "candidate", "learner"]
+Seat = with_lists(models.Seat)
 Space = former(
-    models.Space,
+    with_lists(models.Space),
     "id name timezone opens closes slot_minutes seats",
     "revision hours special_days zones policy",
 )
-SpacePage = former(models.SpacePage, "items", "next")
+SpacePage = former(with_lists(models.SpacePage), "items", "next")
 Booking = former(
     models.Booking, "id space_id seat_id user_id starts_at ends_at status", "created_at cancelled_at"
 )

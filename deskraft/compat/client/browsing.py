@@ -1,5 +1,9 @@
 """Deprecated: see `deskraft.client.spaces`."""
 
-from deskraft.client.spaces import Browsing
+from deskraft.client import spaces
+
+from ._lists import with_lists
 
 __all__ = ["Browsing"]
+
+Browsing = with_lists(spaces.Browsing)

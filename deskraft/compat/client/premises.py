@@ -1,14 +1,9 @@
 """Deprecated: see `deskraft.client.admin.admin_spaces`."""
 
-from deskraft.client.admin.admin_spaces import (
-    NOTHING_AGREED,
-    Agreed,
-    BlockingPremises,
-    ManagedSpace,
-    Premises,
-    SpaceChange,
-)
+from deskraft.client.admin import admin_spaces
+from deskraft.client.admin.admin_spaces import NOTHING_AGREED, Agreed
 
+from ._lists import with_lists
 from .answers import Booking, Seat, Space
 from .places import Hours, Outage
 
@@ -25,3 +20,8 @@ __all__ = [
     "Space",
     "SpaceChange",
 ]
+
+Premises = with_lists(admin_spaces.Premises)
+BlockingPremises = with_lists(admin_spaces.BlockingPremises)
+ManagedSpace = with_lists(admin_spaces.ManagedSpace)
+SpaceChange = with_lists(admin_spaces.SpaceChange)

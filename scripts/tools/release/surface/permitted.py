@@ -50,11 +50,6 @@ CHANGED_BETWEEN_RELEASES = (
         "Since 0.2.0 staff can book for a guest, who has no account. Every other booking has its user.",
     ),
     Permitted(
-        ("a7b097a",),
-        r"python client\.(answers\.Seat\.attributes|webhooks\.Webhook(WithSecret)?\.(types|space_ids)): may be tuple\[str\]",
-        "These were lists and are tuples since 0.2.0. They read the same, but do not equal a list.",
-    ),
-    Permitted(
         ("0.2.0",),
         r"python deskraft\.client\.models\.Problem\.__init__\((parameter|incident|until|left|next_start|groups|newest|oldest)\): "
         "positional parameter was moved",

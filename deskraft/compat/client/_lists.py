@@ -1,0 +1,88 @@
+"""Lists where the first release returned lists, and later ones return tuples."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import Callable
+from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
+
+import msgspec
+from msgspec import Struct, StructMeta
+
+from deskraft.client.admin.admin_spaces import BlockingPremises, Premises
+from deskraft.client.admin.webhooks import BlockingWebhooks, Webhook, Webhooks
+from deskraft.client.models import Seat
+
+T = TypeVar("T")
+
+_LIST_FIELDS = {Seat: ("attributes",), Webhook: ("types", "space_ids")}
+_CALL_GROUPS = (Premises, BlockingPremises, Webhooks, BlockingWebhooks)
+
+
+def with_lists(kind: type[T]) -> type[T]:
+    """A subclass of a response type or a client, in whose fields and results these tuples are lists."""
+    return cast("type[T]", _record(kind) if issubclass(kind, Struct) else _calls(kind))
+
+
+def _type(hint: Any) -> Any:
+    if get_origin(hint) is list:
+        return list[_type(get_args(hint)[0])]  # type: ignore[misc]  # built at run time
+    is_ours = hint in _CALL_GROUPS or (isinstance(hint, type) and issubclass(hint, Struct))
+    return with_lists(hint) if is_ours else hint
+
+
+@functools.cache
+def _record(kind: type[Struct]) -> type[Struct]:
+    listed = {name for base, names in _LIST_FIELDS.items() if issubclass(kind, base) for name in names}
+    hints: dict[str, Any] = {}
+    defaults: dict[str, Any] = {}
+    for field in msgspec.structs.fields(kind):
+        hint = list[str] if field.name in listed else _type(field.type)
+        if hint != field.type:
+            hints[field.name] = hint
+            if not field.required:
+                defaults[field.name] = [] if get_origin(hint) is list else field.default
+    if not hints:
+        return kind
+    namespace = {"__module__": __name__, "__doc__": kind.__doc__, "__annotations__": hints, **defaults}
+    parent = _record(kind.__mro__[1]) if listed and kind not in _LIST_FIELDS else None
+    return cast(
+        "type[Struct]",
+        StructMeta(kind.__name__, (kind, parent) if parent else (kind,), namespace, frozen=True),
+    )
+
+
+@functools.cache
+def _calls(kind: type) -> type:
+    namespace: dict[str, Any] = {"__module__": __name__, "__doc__": kind.__doc__}
+    for name, member in inspect.getmembers(kind):
+        function = member.fget if isinstance(member, property) else member
+        if name.startswith("_") or not inspect.isfunction(function):
+            continue
+        returned = get_type_hints(function).get("return")
+        if (wanted := _type(returned)) != returned:
+            method = _returning(function, wanted)
+            namespace[name] = property(method) if isinstance(member, property) else method
+    return type(kind.__name__, (kind,), namespace)
+
+
+def _returning(function: Callable[..., Any], hint: Any) -> Callable[..., Any]:
+    def blocking(*args: Any, **kwargs: Any) -> Any:
+        return _converted(function(*args, **kwargs), hint)
+
+    async def asynchronous(*args: Any, **kwargs: Any) -> Any:
+        return _converted(await function(*args, **kwargs), hint)
+
+    method: Any = functools.wraps(function)(
+        asynchronous if inspect.iscoroutinefunction(function) else blocking
+    )
+    method.__signature__ = inspect.signature(function).replace(return_annotation=hint)
+    return method
+
+
+def _converted(value: Any, hint: Any) -> Any:
+    if isinstance(value, _CALL_GROUPS):
+        value.__class__ = hint  # each is made for one access of its property
+        return value
+    return msgspec.convert(value, hint, from_attributes=True)
