@@ -170,6 +170,8 @@ class RequestContext(HttpContext):
         outcome = await self._execute(command, scope, key, body, session_id)
         self.stage = "written" if outcome.ok else "waiting"
         self.index = outcome.index
+        if outcome.code == "malformed" and _was_skipped(self.services.replica.state, outcome):
+            raise ApiError("skipped")
         if outcome.code in _REFUSED_ALIKE:
             raise ApiError(outcome.code)
         replica, result = self.services.replica, outcome.result
@@ -241,6 +243,12 @@ class RequestContext(HttpContext):
                 f"The oldest key expires in {seconds} seconds. Requests without a key are still accepted."
             )
             raise ApiError("too-many-keys", detail, headers={"Retry-After": str(seconds)})
+
+
+def _was_skipped(state: State, outcome: Outcome) -> bool:
+    """The log stores a skipped command as `malformed`; only the audit log records that `recover` left it out."""
+    entry = f"{outcome.index}."
+    return any(record.what == "step-skipped" and record.subject.startswith(entry) for record in state.audit)
 
 
 _REFUSED_ALIKE = frozenset(

@@ -129,6 +129,11 @@ KINDS: dict[str, Kind] = {
     "too-many-voters": Kind(409, "No more voters can be added"),
     "member-alive": Kind(409, "The member is running with its data"),
     "not-a-voter": Kind(409, "A learner cannot lead"),
+    "skipped": Kind(
+        409,
+        "An operator has skipped this request",
+        "It stopped every node, and was not carried out. Do not send it again with a new key: contact the operator.",
+    ),
     "change-refused": Kind(409, "The change is refused"),
     # Decided by the log (statemachine.outcomes.Code).
     "already-born": Kind(409, "The cluster has already been set up"),

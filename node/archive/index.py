@@ -74,6 +74,18 @@ def remove(path: Path) -> None:
         Path(f"{path}{suffix}").unlink(missing_ok=True)
 
 
+class OtherFormatError(sqlite3.DatabaseError):
+    """Another release has written the index."""
+
+
+def _check_format(connection: sqlite3.Connection) -> None:
+    """Call before any other statement, which may not fit that format's tables. Every format has `mark.format`."""
+    if connection.execute("PRAGMA table_info(mark)").fetchall():
+        row = connection.execute("SELECT format FROM mark").fetchone()
+        if row is not None and row[0] != FORMAT:
+            raise OtherFormatError(f"format {row[0]}")
+
+
 class Index:
     """Covers `rows` rows, whose rolling hash is `hash`, without `lost_rows` and what `redactions` took. Damage may raise any exception."""
 
@@ -86,6 +98,7 @@ class Index:
         self._reading = sqlite3.connect(path, check_same_thread=False)
         self._origin = view.hashes[0]
         try:
+            _check_format(self._writing)
             self._writing.executescript(_SCHEMA + "".join(mirrored.for_both(_MIRRORED)))
             mark = next(iter(mirrored.rows(self._writing, "SELECT * FROM mark{copy}")), None)
         except Exception:

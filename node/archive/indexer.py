@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from deskraft.node.archive import segments
-from deskraft.node.archive.index import Index, remove
+from deskraft.node.archive.index import Index, OtherFormatError, remove
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.archive.rows import ArchiveView, Row, chained, segment_of
@@ -60,7 +60,10 @@ class Indexer:
             except Exception as error:  # a damaged file can make SQLite and its wrapper raise anything
                 if self._stopping:
                     return
-                log.warning("%s is being rebuilt: %s", INDEX_NAME, error)
+                if isinstance(error, OtherFormatError):
+                    log.info("%s has another release's format, and is being rebuilt", INDEX_NAME)
+                else:
+                    log.warning("%s is being rebuilt: %s", INDEX_NAME, error)
                 self.close()
                 remove(self._path)
                 self.redactions = view.redaction.serial

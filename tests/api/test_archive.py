@@ -280,6 +280,28 @@ async def test_people_are_forgotten_at_once_and_statistics_stay(past: Past, how:
     assert total == counted | {"people": total["people"], "people_incomplete": True}
 
 
+async def test_an_erased_author_is_hidden_in_an_archived_history(node: Node) -> None:
+    alice, bob = await node.user(), await node.user("bob")
+    bob_path = f"/api/v1/admin/users/{node.replica.state.accounts.users_by_login['bob']}"
+    booking = await booked(node, alice)
+    deputies = {"logins": ["bob"]}
+    headers = {"Authorization": f"Bearer {alice}"}
+    assert (await node.client.put("/api/v1/me/deputies", json=deputies, headers=headers)).status == 204
+    assert (
+        await node.post(f"{BOOKINGS}/{booking['id']}/cancel", {"reason": "Bob's words"}, bob)
+    ).status == 200
+    node.replica.set_clock("2026-12-21T12:00:00+03:00")
+    admin = await node.admin()
+    past = Past(node, "", "", admin, [], [])
+    past.settle()
+    assert booking["id"] not in node.replica.state.bookings.by_id
+    path = f"{BOOKINGS}/{booking['id']}/history"
+    assert (await past.read(path, admin))["items"][-1]["reason"] == "Bob's words"
+    assert (await node.client.delete(bob_path, headers={"Authorization": f"Bearer {admin}"})).status == 204
+    last = (await past.read(path, admin))["items"][-1]
+    assert (last["by_user_id"], last["reason"]) == ("erased", None)
+
+
 async def test_a_report_reads_no_row_of_a_full_segment(past: Past) -> None:
     replica, path = past.node.replica, f"/api/v1/admin/reports/bookings?{DECEMBER}"
     before = await past.read(path, past.admin)

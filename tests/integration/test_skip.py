@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from deskraft.client._async_client import Client
-from deskraft.client.errors import DeskraftError
+from deskraft.client.errors import Refused
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ended, running_cluster
 from scripts.tools.release import wheel
 from tests.integration.test_backup import booked
@@ -110,8 +110,9 @@ async def test_the_cluster_gets_past_a_failing_command(tmp_path, defect, release
         assert {each.id: each.status async for each in ada.history()} == before, "with the old session"
         async with Client(cluster.urls, token=token) as script_client:
             assert len([each async for each in script_client.history()]) == len(before)
-        with pytest.raises(DeskraftError):
+        with pytest.raises(Refused) as refused:
             await ada.book("hq", "A13", start, key="poison")
+        assert (refused.value.status, refused.value.code) == (409, "skipped")
         await ada.book("hq", "A4", start)
         await ada.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         records = (await ada.people.audit_page(limit=100)).items

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import logging
 import random
+import sqlite3
 from contextlib import closing
 
 import pytest
@@ -48,6 +50,20 @@ def responses(disk: RealDisk, view: ArchiveView) -> object:
         except StorageError:
             indexer.step(view, True)
             return indexer.search(view, search)
+
+
+def test_the_index_of_an_earlier_release_is_rebuilt_without_a_warning(
+    disk: RealDisk, caplog: pytest.LogCaptureFixture
+) -> None:
+    view = archive(disk)
+    expected = responses(disk, view)
+    remove(disk.path / INDEX_NAME)
+    with closing(sqlite3.connect(disk.path / INDEX_NAME)) as earlier, earlier:  # as a0419170 has it
+        earlier.execute("CREATE TABLE mark (format, origin, count, hash, redactions)")
+        earlier.execute("INSERT INTO mark VALUES (3, ?, 1, ?, 0)", view.hashes[:1] * 2)
+    with caplog.at_level(logging.INFO, "deskraft.archive"):
+        assert responses(disk, view) == expected
+    assert [record.levelname for record in caplog.records] == ["INFO"] and "another release" in caplog.text
 
 
 def wrong_results(disk: RealDisk, flips: int) -> int:

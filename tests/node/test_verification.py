@@ -487,6 +487,19 @@ def test_a_restore_touches_nothing_that_is_there(backup: tuple[Path, World], tmp
     assert not (tmp_path / "d2").exists()
 
 
+def test_a_modified_backup_prints_what_the_manual_says(backup: tuple[Path, World]) -> None:
+    path, _ = backup
+    manual = (Path(__file__).parents[2] / "docs/operating/backup.md").read_text(encoding="utf-8")
+    data = bytearray(path.read_bytes())
+    data[-50] ^= 1
+    recomputed = data[:-32] + blake2b(data[:-32], digest_size=32).digest()
+    for content, message in ((data, "is not a complete backup"), (recomputed, "does not open")):
+        path.write_bytes(content)
+        with pytest.raises(StorageError, match=message):
+            backups.read(path, KEY)
+        assert f"| `{message}` |" in manual
+
+
 def test_a_second_restore_of_one_backup_is_another_cluster(
     backup: tuple[Path, World], tmp_path: Path
 ) -> None:

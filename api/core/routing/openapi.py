@@ -34,7 +34,7 @@ _BODY_PROBLEMS = (
 _WRITE_PROBLEMS = (
     "overloaded", "unavailable", "outcome-unknown", "not-born", "not-yet", "deadline-passed", "duplicate-id",
 )  # fmt: skip
-_KEY_PROBLEMS = ("key-reused", "too-many-keys")
+_KEY_PROBLEMS = ("key-reused", "too-many-keys", "skipped")
 _HEADERS: dict[str, dict[str, Any]] = {
     "Deskraft-Index": {
         "description": "The log index that the response reflects.",

@@ -23,7 +23,7 @@ from deskraft.statemachine.accounts.factors.model import CodesThrottled, Factors
 from deskraft.statemachine.accounts.password_recovery.model import AddressReplaced, ResetAsked
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.tokens.model import TokenMade
-from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
+from deskraft.statemachine.accounts.users.model import ERASED, PasswordChanged, PasswordReset
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.assignments.model import AssignmentChange, AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import BookingAffected, BookingCancelled, SeatBooked
@@ -220,7 +220,7 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
         return _attendee(tables, place, event)
     if isinstance(event, AssignmentChanged):
         return _holder(tables, place, event)
-    if isinstance(event, AddressReplaced):
+    if isinstance(event, AddressReplaced) and event.user_id != ERASED:
         return Notifications(event.user_id, event.address, event.language, (), 0, False, 0, 0, "")
     if isinstance(event, ResetAsked):
         pending = tables.accounts.resets.get(event.user_id)
