@@ -88,10 +88,7 @@ class Bundle:
         self._add(entry)
         scripts = "\n".join(self._bodies.values())
         self.words = {path: self._used_texts(path, scripts) for path in self._dictionaries}
-        parts = [
-            f"const {_name(path)} = {_json(words if with_words else {})};"
-            for path, words in self.words.items()
-        ]
+        parts = _dictionaries({path: words if with_words else {} for path, words in self.words.items()})
         parts += [f"const {_name(path)} = (()=>{{{body}}})();" for path, body in self._bodies.items()]
         own, shared = (", ".join(map(_name, paths)) for paths in (self._bodies, self._shared))
         if earlier is None:
@@ -157,6 +154,19 @@ class Bundle:
             for key, text in words.items()
             if key in used_keys or (key.startswith(put_together) and not self._is_late(key))
         }
+
+
+def _dictionaries(words: Mapping[str, dict[str, Any]]) -> list[str]:
+    """A constant for each dictionary. One with the keys of the first lists only its texts: the two lie too far apart for gzip to share them."""
+    first = next(iter(words), "")
+    lines = []
+    for path, texts in words.items():
+        value = _json(texts)
+        if path != first and texts and texts.keys() == words[first].keys():
+            values = _json([texts[key] for key in words[first]])
+            value = f"(v=>Object.fromEntries(Object.keys({_name(first)}).map((k,i)=>[k,v[i]])))({values})"
+        lines.append(f"const {_name(path)} = {value};")
+    return lines
 
 
 def joined_styles(sheets: Iterable[str]) -> str:
