@@ -18,14 +18,13 @@ import book from "./screens/book/index.js";
 /** @type {any[]} */
 const AT_FIRST = [book, { path: "cluster", title: "cluster.title", needs: "nobody" }];
 
-const TABS = ["book", "mine", "history", "desk"]; // at the lower edge of a phone, for who is logged in
+// The tabs at the lower edge of a phone, for who is logged in.
 const TAB_ICONS = {
   book: "seat",
   mine: "calendar",
   history: "clock",
-  desk: "users",
-  account: "user",
-  cluster: "server",
+  rooms: "users",
+  desk: "list",
 };
 
 let views = AT_FIRST;
@@ -110,13 +109,15 @@ const inNav = () =>
     .filter((each) => (each.needs === "nobody" || (user() && open(each))) && !each.hidden && !each.inMenu)
     .filter((each) => each.path !== "cluster" || seesCluster());
 
-/** Whether a phone has no tab for it: then the menu of the account leads there. */
-const isTucked = ({ path }) => user() && !TABS.includes(path);
+/** Whether it is not among the four tabs of a phone: then the menu of the account leads there. */
+const isTucked = ({ path }) =>
+  user() && (!(path in TAB_ICONS) || (path === "history" && open({ needs: "staff" })));
+
+/** Members find the cluster in the menu of the account. */
+const isInHeader = ({ path }) => path !== "cluster" || !user() || user().role === "admin";
 
 function drawNav() {
-  const shown = inNav();
-  // A phone has room for four tabs: the last is the front desk for staff, the account for everybody else.
-  if (user() && found("account") && !shown.includes(found("desk"))) shown.push(found("account"));
+  const shown = inNav().filter(isInHeader);
   if (
     !changed(
       "nav",
@@ -131,7 +132,7 @@ function drawNav() {
       el(
         "a",
         {
-          class: each.inMenu ? "untucked" : isTucked(each) ? "tucked" : null,
+          class: isTucked(each) ? "tucked" : null,
           href: `#/${each.path}`,
           "aria-current": partOf(each) === partOf(showing.view) ? "page" : null,
           data: { view: each.path },
@@ -205,7 +206,7 @@ const inMenu = () => [
   ...views.filter((each) => each.inMenu).map((each) => [each, "", "user"]),
   ...inNav()
     .filter(isTucked)
-    .map((each) => [each, "untucked", "right"]),
+    .map((each) => [each, isInHeader(each) ? "untucked" : "", "right"]),
 ];
 
 function drawConnection(connection) {

@@ -3,7 +3,9 @@
 // at once for who is logged in.
 
 import { mayLeave, navigate } from "./lib/dialog.js";
+import { ICONS } from "./lib/dom.js";
 import { learn } from "./lib/i18n.js";
+import { LATE_ICONS } from "./lib/icons.js";
 import { deliver, late } from "./lib/others.js";
 import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
@@ -16,6 +18,7 @@ import { accountMenu } from "./screens/login/account_menu.js";
 import { openLogIn } from "./screens/login/index.js";
 
 learn({ en, ru });
+Object.assign(ICONS, LATE_ICONS);
 late.controls = { accountMenu, mayLeave, navigate, openLogIn };
 late.booking = { ActionBar, BookingActions, Finder, chosen, mine, usualHours };
 deliver([], "controls");

@@ -33,7 +33,7 @@ async def test_a_fixed_desk(node: Node, open_page: OpenPage, language: str, devi
     form = page.locator("dialog[open]").last
     await form.locator("[name=who]").fill("bob")
     await form.locator("[name=seat]").select_option("A3")
-    await form.locator("[name=weekday][value=sun]").uncheck()
+    await form.locator("[name=day][value=sun]").uncheck()
     await inspect(page)
     await form.locator("button.main").click()
     await expect(form.locator("[data-booking]")).to_contain_text("carol")

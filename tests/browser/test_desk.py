@@ -12,7 +12,7 @@ from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, place, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, row_action
 
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
@@ -53,7 +53,7 @@ def row(page: Page, name: str) -> Locator:
 
 async def act(page: Page, name: str, what: str) -> None:
     """Press one of the buttons of that line."""
-    await row(page, name).locator(f"[data-act={what}]").click()
+    await row_action(row(page, name), what)
 
 
 @pytest.mark.parametrize(
@@ -68,7 +68,7 @@ async def test_a_day_at_the_front_desk(node: Node, open_page: OpenPage, language
         grid = page.locator(".desk-seats")
         await expect(grid.get_by_role("button", name="alice")).to_be_visible()
         await assert_accessible(page)
-        await page.get_by_label("View").select_option("list")
+        await page.get_by_role("button", name="List").click()
     await expect(row(page, "alice")).to_contain_text(words["late"])
 
     await act(page, "alice", "here")
@@ -186,7 +186,7 @@ async def test_a_booking_is_asked_for_and_approved(
     await expect(mine).not_to_contain_text(ASKED[language][1].lower())
 
     await booked(node, (await node.tokens("bob"))["access_token"], "A2", TUESDAY, 12, 1)
-    await waits.locator("[data-act=decline]").click()
+    await row_action(waits, "decline")
     await clerk.locator("dialog [name=reason]").fill("a workshop")
     await clerk.keyboard.press("Enter")
     await expect(waits).to_have_count(0)
@@ -217,3 +217,50 @@ async def test_undo_gives_back_the_rest_of_a_booking_that_began_slots_ago(
     await act(page, "dave", "absent")
     await page.get_by_role("button", name="Undo").click()
     await expect(row(page, "dave").filter(has_text="10:00–13:00")).to_have_count(1)
+
+
+async def test_a_phone_shows_five_people_and_steps_through_days(node: Node, open_page: OpenPage) -> None:
+    """Each row has one main action. Its menu stays open while the list is drawn anew."""
+    dave = await node.user("dave")
+    for hour in (9, 10):
+        await booked(node, dave, "B1", MONDAY, hour)
+    page = await at_the_desk(node, open_page, device="phone", language="ru")
+    await page.evaluate("location.hash = '#/desk'")
+    rows = page.locator("[data-booking]")
+    await expect(rows).to_have_count(5)
+    fifth, tabs = await rows.last.bounding_box(), await page.locator("#nav").bounding_box()
+    assert fifth and tabs and fifth["y"] + fifth["height"] <= tabs["y"]
+    await expect(row(page, "alice").get_by_role("button")).to_have_text(["Отметить приход", "⋯"])
+    await act(page, "carol", "menu")
+    await booked(node, dave, "B1", MONDAY, 18)
+    await expect(rows).to_have_count(6)
+    await expect(row(page, "carol").locator("[data-act=cancel]")).to_be_in_viewport(ratio=1)
+    await assert_accessible(page)
+    await page.keyboard.press("Escape")
+    await page.get_by_role("button", name="Следующий день").click()
+    await expect(page.locator(".desk > .empty").get_by_role("button")).to_be_visible()
+    await expect(page.locator(".date-strip :checked")).to_have_value(TUESDAY)
+    await page.get_by_role("button", name="Предыдущий день").click()
+    await expect(rows).to_have_count(6)
+
+
+@pytest.mark.parametrize(
+    ("time", "longest_minutes", "hours"),
+    [("16:05", None, "16:00–17:00"), ("16:45", None, "16:00–18:00"), ("16:45", 60, "17:00–18:00")],
+)
+async def test_a_walk_in_gets_a_useful_time(
+    node: Node, open_page: OpenPage, time: str, longest_minutes: int | None, hours: str
+) -> None:
+    await a_clerk(node)
+    if longest_minutes:
+        rules = {"policy": {"longest_minutes": longest_minutes}}
+        assert (await node.patch("/api/v1/admin/spaces/hq", rules, await node.admin())).ok
+    node.replica.set_clock(f"{MONDAY}T{time}:00+03:00")
+    page = await open_page("about:blank")
+    await set_clock(page, node)
+    await page.goto(str(node.client.make_url("/#/desk?as=list")))
+    await log_in(page, "clerk", PASSWORD)
+    await page.get_by_role("button", name="Book for someone").click()
+    await page.locator("dialog [name=who]").fill("Vera Orlova")
+    await page.locator("dialog").get_by_role("button", name="Book").click()
+    await expect(row(page, "Vera Orlova")).to_contain_text(hours)

@@ -166,11 +166,13 @@ async def test_what_a_dialog_is_for_is_in_sight(node: Node, open_page: OpenPage)
 async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
     """All of them are seen at once under the thumb, with icons. A visitor has none, and a member no Cluster."""
     await node.register("alice")
+    room = {"id": "R1", "kind": "room", "capacity": 4}
+    await called(node, await node.admin(), "/api/v1/admin/spaces", {**LARGE, "seats": [room]})
     page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
     await expect(page.locator("#nav")).to_be_hidden()
     await log_in(page, "alice", PASSWORD)
     tabs = page.locator("#nav a:visible")
-    await expect(tabs).to_have_text(["Book", "My bookings", "History", "Account"])
+    await expect(tabs).to_have_text(["Book", "Rooms", "My bookings", "History"])
     for tab in await tabs.all():
         box = await tab.bounding_box()
         assert box is not None
@@ -180,6 +182,13 @@ async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
     await page.locator("#account").click()
     await expect(page.locator("#logout")).to_be_visible()
     await expect(page.get_by_role("link", name="Cluster", include_hidden=True)).to_have_count(0)
+    node.replica.cluster = "demo"
+    await page.reload()
+    await expect(tabs).to_have_count(4)
+    await page.set_viewport_size({"width": 1280, "height": 800})
+    await page.locator("#account").click()
+    await expect(page.locator("#tools").get_by_role("link", name="Cluster")).to_be_visible()
+    await expect(page.locator("#nav [data-view=cluster]")).to_have_count(0)
     manifest = await (await node.get("/manifest.json")).json()
     assert manifest["start_url"] == "/#/book"
     await expect(page.locator("link[rel=manifest]")).to_have_count(1)
@@ -195,3 +204,19 @@ async def test_a_long_name_is_whole_and_paper_has_the_date(node: Node, open_page
     assert await name.evaluate("name => name.scrollWidth <= name.parentNode.clientWidth")
     await page.emulate_media(media="print")
     await expect(page.get_by_text("24 November 2026")).to_be_visible()
+
+
+async def test_filters_are_folded_away_and_counted(node: Node, open_page: OpenPage) -> None:
+    seats = [{"id": "S1", "attributes": ["window"]}, {"id": "S2", "attributes": ["monitor"]}]
+    await called(node, await node.admin(), "/api/v1/admin/spaces", {**LARGE, "seats": seats})
+    page = await at_home(node, open_page, "hall", TUESDAY, device="phone")
+    fold, boxes = page.get_by_role("button", name="Filters"), page.get_by_role("checkbox")
+    await expect(fold).to_have_attribute("aria-expanded", "false")
+    await expect(boxes).to_have_count(0)
+    await fold.click()
+    for box in await boxes.all():
+        await box.check()
+    await fold.click()
+    await expect(fold).to_have_text("Filters · 2")
+    await page.get_by_role("button", name="Show all").click()
+    await expect(page.locator(".book-tile")).to_have_count(2)

@@ -51,7 +51,7 @@ async def test_a_toast_stays_where_it_belongs_and_goes(unbundled: Node, open_pag
 
 async def test_leaving_a_changed_form_asks_first(node: Node, page: Page) -> None:
     await show(page, "space?id=york&tab=general")
-    name, away = page.locator("[name=name]"), page.locator(".admin-tabs a[href$=hours]")
+    name, away = page.locator("[name=name]"), page.locator(".side-nav a[href$=hours]")
     await name.fill("Manhattan")
     await expect(page.locator(".admin-unsaved")).to_have_text("Unsaved changes")
     await away.click()
@@ -103,10 +103,15 @@ async def test_every_page_keeps_its_address_within_one_of_five_groups(page: Page
     for group, names in groups.items():
         for name in names:
             await show(page, name)
-            await expect(page.locator(f".view-admin-{name} .admin-sections [aria-current]")).to_have_text(
-                group
-            )
-    await expect(page.locator(".admin-sections a")).to_have_text(list(groups))
+            links = page.locator(f".view-admin-{name}").get_by_role("group", name=group, exact=True)
+            await expect(links.locator("[aria-current]")).to_have_attribute("href", f"#/admin/{name}")
+    await show(page, "space?id=york&tab=hours")
+    await expect(page.get_by_role("main").get_by_role("navigation")).to_have_count(1)
+    await expect(page.locator(".side-nav [aria-current]")).to_have_text("Hours")
+    await page.set_viewport_size({"width": 360, "height": 740})
+    await page.get_by_role("button", name="Spaces › Hours").click()
+    await page.get_by_role("link", name="Groups").click()
+    await expect(page.locator("h1")).to_have_text("Groups")
 
 
 async def switch_on(page: Page, name: str, value: str) -> None:

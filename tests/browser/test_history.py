@@ -163,7 +163,7 @@ async def test_a_node_that_is_indexing_does_not_fail_the_history(
     problem = {"type": "urn:deskraft:problem:unavailable", "title": "Unavailable", "status": 503}
     refused = asyncio.Event()
     await page.route(
-        lambda url: "limit=25" in url,
+        lambda url: "/history?" in url,
         lambda route: route.continue_() if refused.is_set() else route.fulfill(status=503, json=problem),
     )
     async with page.expect_response(lambda answer: answer.status == 503):
@@ -171,3 +171,19 @@ async def test_a_node_that_is_indexing_does_not_fail_the_history(
     refused.set()
     await expect(shown).to_be_visible()
     await page.unroute_all(behavior="ignoreErrors")
+
+
+async def test_rows_are_sorted_by_date_across_pages(node: Node, open_page: OpenPage, alice: str) -> None:
+    """The booking that was made first has the latest date, and is on the API's second page."""
+    latest = await booked(node, alice, "A1", TUESDAY, 10)
+    hours = (12, 9, 15)
+    made = {hour: await booked(node, alice, "A1", MONDAY, hour) for hour in hours}
+    page = await own_screen(node, open_page, "mine")
+    await page.route(
+        "**/history?*", lambda route: route.continue_(url=route.request.url.replace("limit=200", "limit=2"))
+    )
+    await page.evaluate("location.hash = '#/history'")
+    rows = page.locator("details[data-booking]")
+    await expect(rows).to_have_count(4)
+    shown = await rows.evaluate_all("rows => rows.map((row) => row.dataset.booking)")
+    assert shown == [latest["id"], made[15]["id"], made[12]["id"], made[9]["id"]]

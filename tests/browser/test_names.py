@@ -25,7 +25,7 @@ async def test_an_invitation_makes_named_staff(node: Node, open_page: OpenPage, 
     alice = await node.register("alice")
     assert (await node.post(f"/api/v1/admin/users/{alice}/promote", {}, await node.admin())).ok
     page = await own_screen(node, open_page, "admin/people", language=language, device=device)
-    await page.locator(".admin-head button").click()
+    await page.locator(".view-head button").click()
     form = page.locator("dialog form")
     await form.locator("[name=display_name]").fill("Семён Орлов")
     await form.locator("[name=role]").select_option("staff")

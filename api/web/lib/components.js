@@ -1,7 +1,7 @@
 // Small pieces that several screens are made of: states as chips, cards, named fields, and what is shown
 // while nothing is known yet or when it cannot be read.
 
-import { el } from "./dom.js";
+import { el, icon } from "./dom.js";
 import { translate } from "./i18n.js";
 import { problemText } from "./ui.js";
 
@@ -34,20 +34,19 @@ export const statusChip = (status, text) => chip(STATUSES[status][0], STATUSES[s
 export const pageHead = (title, ...actions) =>
   el("header", { class: "view-head" }, el("h1", { text: title }), el("div", { class: "acts" }, actions));
 
-/** A choice between views of the same data. `options`: [[value, text]]. */
+/** A choice between views of the same data. `options`: [[value, text, icon]]; a phone shows only the icon, if there is one. */
 export function segmented(label, options, chosen, onChange) {
-  const buttons = options.map(([value, text]) => {
+  const buttons = options.map(([value, text, drawing]) => {
     const click = ({ currentTarget }) => {
       for (const button of buttons) button.setAttribute("aria-pressed", String(button === currentTarget));
       onChange(value);
     };
-    return el("button", {
-      type: "button",
-      value,
-      text,
-      "aria-pressed": String(value === chosen),
-      on: { click },
-    });
+    return el(
+      "button",
+      { type: "button", value, "aria-pressed": String(value === chosen), on: { click } },
+      drawing && icon(drawing),
+      el("span", { text }),
+    );
   });
   return el("div", { class: "segmented", role: "group", "aria-label": label }, buttons);
 }

@@ -30,6 +30,7 @@ PAUSE_MS = 500
 TAPS = {
     "a desk in the list": ".book-tile[data-state=free]",
     "a part of the day": ".book-parts button",
+    "the filters": ".book-fold",
     "a filter": ".book-chip input",
     "Find me a desk": ".book-find",
     "another date": ".date-day:not(:has(:checked)) input >> nth=1",

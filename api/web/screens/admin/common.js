@@ -1,6 +1,7 @@
 // The frame and navigation of the administration. Its screens also take their forms, texts and changes from here.
 
-import { el } from "../../lib/dom.js";
+import { pageHead } from "../../lib/components.js";
+import { el, find, icon } from "../../lib/dom.js";
 import { hash } from "../../lib/route.js";
 import { fill, t } from "./forms.js";
 
@@ -20,34 +21,48 @@ const SECTIONS = {
 
 export const href = (path, parameters) => hash(`admin/${path}`, parameters);
 
-/** The frame of a view: where one may go, what this is, what can be done. Answers the part to draw in. */
+/** The frame of a view: the navigation, the title and its buttons. Returns the part to draw in. */
 export function frame(container, here, title, ...actions) {
-  const sections = Object.entries(SECTIONS).map(([name, pages]) =>
-    el("a", {
-      href: href(pages[0]),
-      text: t(`section.${name}`),
-      "aria-current": pages.includes(here) && "true",
-    }),
-  );
-  const [section, pages = []] = Object.entries(SECTIONS).find(([, each]) => each.includes(here)) ?? [];
-  const links = pages.map((page) =>
-    el("a", { href: href(page), text: t(page), "aria-current": page === here && "page" }),
-  );
   const body = el("div", { class: "admin-body", tabindex: -1 });
-  fill(
-    container,
-    el("nav", { class: "admin-nav admin-sections", "aria-label": t("nav") }, sections),
-    links.length > 1 &&
-      el("nav", { class: "admin-nav admin-tabs", "aria-label": t(`section.${section}`) }, links),
-    el("header", { class: "admin-head" }, el("h1", { text: title }), el("div", { class: "row" }, ...actions)),
-    body,
-  );
-  inSight();
+  container.classList.add("admin");
+  fill(container, navigation(here), el("div", {}, pageHead(title, actions), body));
   return body;
 }
 
-/** On a phone the links stand in lines that are pushed aside. */
-export const inSight = () => {
-  for (const link of document.querySelectorAll("nav [aria-current]"))
-    link.scrollIntoView({ block: "nearest", inline: "center" });
-};
+/** All pages in one list: beside the page, or on a narrow screen behind a button that names the current one. */
+function navigation(here) {
+  const section = ([name, pages]) => {
+    const title = t(`section.${name}`);
+    return el(
+      "div",
+      { role: "group", "aria-label": title, data: { section: name } },
+      title !== t(pages[0]) && el("p", { text: title, "aria-hidden": "true" }),
+      pages.map((page) =>
+        el("a", { href: href(page), text: t(page), "aria-current": page === here && "page" }),
+      ),
+    );
+  };
+  const click = () => toggle.setAttribute("aria-expanded", String(toggle.ariaExpanded !== "true"));
+  const toggle = el(
+    "button",
+    { type: "button", "aria-expanded": "false", on: { click } },
+    icon("list"),
+    el("span", { text: `${t("nav")} › ${t(here)}` }),
+  );
+  return el(
+    "nav",
+    { class: "side-nav", "aria-label": t("nav") },
+    toggle,
+    el("div", {}, Object.entries(SECTIONS).map(section)),
+  );
+}
+
+/** Put the `links` to the parts of the current page into the navigation, below that page. */
+export function nestLinks(container, label, links) {
+  const parent = find(container, ".side-nav [aria-current]");
+  const current = links.find((link) => link.ariaCurrent);
+  parent.after(el("div", { class: "nested", role: "group", "aria-label": label }, links));
+  if (!current) return;
+  parent.removeAttribute("aria-current");
+  find(container, ".side-nav > button > span").textContent = `${parent.text} › ${current.text}`;
+}

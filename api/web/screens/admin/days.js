@@ -5,6 +5,7 @@ import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { fileDrop } from "../../lib/file_drop.js";
 import { apiLanguage, locale } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { dayName } from "../../lib/time.js";
 import {
   button,
@@ -146,8 +147,8 @@ function addDays(send) {
       el(
         "div",
         { class: "row times" },
-        field(t("from"), el("input", { type: "date", name: "first", required: true })),
-        field(t("to"), el("input", { type: "date", name: "last" }), t("lastHint")),
+        field(t("from"), dateInput({ name: "first", required: true })),
+        field(t("to"), dateInput({ name: "last" }), t("lastHint")),
       ),
       field(t("then_"), kind),
       times,

@@ -7,6 +7,7 @@ import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { locale } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { dayName, localText } from "../../lib/time.js";
 import {
   button,
@@ -190,8 +191,7 @@ export default {
         );
       offer(parameters.by);
       const [from, to] = [-BACK_DAYS, 0].map((days, at) =>
-        el("input", {
-          type: "date",
+        dateInput({
           required: true,
           value: parameters[["from", "to"][at]] || dayOf(Date.now() + days * 86_400_000),
         }),

@@ -13,8 +13,8 @@ import {
   folded,
   frame,
   href,
-  inSight,
   load,
+  nestLinks,
   readSpace,
   save,
   settings,
@@ -134,8 +134,8 @@ export default {
         leave = await (TABS[tab] || seats)(inner, held, draw);
         if (gone) leave?.();
       });
-    body.append(el("nav", { class: "admin-nav admin-tabs", "aria-label": t("tabs") }, ...links), inner);
-    inSight();
+    nestLinks(container, t("tabs"), links);
+    body.append(inner);
     draw();
     return () => {
       gone = true;

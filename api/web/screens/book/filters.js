@@ -14,10 +14,16 @@ export class Filters {
     this.onChange = onChange;
     this.node = el("div", {
       class: "book-filters",
+      hidden: true,
       role: "group",
       "aria-label": translate("book.filter"),
       on: { change: ({ target }) => this.toggle(target) },
     });
+    const click = () => {
+      this.node.hidden = !this.node.hidden;
+      this.drawButton();
+    };
+    this.button = el("button", { type: "button", class: "book-fold", on: { click } });
     this.search = el("input", {
       type: "search",
       class: "book-search",
@@ -30,7 +36,15 @@ export class Filters {
   toggle(input) {
     for (const { value } of input.options ?? [input]) this.wanted.delete(value);
     if (input.options ? input.value : input.checked) this.wanted.add(input.value);
+    this.drawButton();
     this.onChange();
+  }
+
+  /** It counts the filters that are set, since they work while they are folded away. */
+  drawButton() {
+    const { size } = this.wanted;
+    this.button.textContent = translate("book.filters") + (size ? ` · ${size}` : "");
+    this.button.ariaExpanded = String(!this.node.hidden);
   }
 
   /** A test of whether a seat has all that is asked for: the name, the attributes and conditions, one of the zones. */
@@ -96,7 +110,9 @@ export class Filters {
         ),
       ),
     );
-    this.node.hidden = !known.length;
+    this.button.hidden = !known.length;
+    this.node.hidden ||= !known.length;
+    this.drawButton();
   }
 }
 

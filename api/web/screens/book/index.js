@@ -77,10 +77,12 @@ class Screen {
         text: translate("book.any"),
         on: { click: find },
       }),
-      this.usual,
-      el("div", { class: "book-chips" }, this.timePicker.parts, this.filters.node),
-      this.stage.count,
+      this.timePicker.parts,
       this.filters.search,
+      this.filters.button,
+      this.filters.node,
+      this.usual,
+      this.stage.count,
     );
   }
 

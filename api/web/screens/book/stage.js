@@ -187,10 +187,22 @@ export class Stage {
   }
 
   whyNothing() {
-    const { day, selection } = this.screen;
-    if (selection.hours) return empty(translate("book.no-seats"));
-    const click = () => this.screen.visit(day.space.id, daysAfter(day.date, 1));
-    const next = el("button", { type: "button", text: translate("book.next-day"), on: { click } });
+    const { day, filters, selection } = this.screen;
+    const button = (text, click) => el("button", { type: "button", text, on: { click } });
+    const showAll = () => {
+      filters.search.value = "";
+      filters.wanted.clear();
+      filters.draw(day.space, day.rows.length);
+      this.filter();
+    };
+    if (selection.hours)
+      return empty(
+        translate("book.no-seats"),
+        day.rows.length > 0 && button(translate("book.clear"), showAll),
+      );
+    const next = button(translate("book.next-day"), () =>
+      this.screen.visit(day.space.id, daysAfter(day.date, 1)),
+    );
     return empty(translate(day.slots.length ? "book.day-over" : "book.shut"), next);
   }
 

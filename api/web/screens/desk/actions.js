@@ -51,7 +51,7 @@ export function seatsFree({ day, items }, from, to, but = /** @type {any} */ (nu
     .map(({ seat }) => seat);
 }
 
-/** What can be done about a booking now: [{name, text, kind, act}]. */
+/** What can be done about a booking now: [{name, text, kind, act, primary}]. */
 export function deeds(view, item) {
   const now = Date.now();
   const [from, to] = [item.starts_at, item.ends_at].map((each) => Date.parse(each));
@@ -71,13 +71,17 @@ export function deeds(view, item) {
     begun &&
       item.checked_in &&
       hasSlotsLeft(item) && { name: "leave", kind: "", act: () => whileRunning(view, item, leaveEarly) },
-    { name: "note", kind: "", act: () => writeNote(view, item) },
     { name: "move", kind: "", act: () => (begun ? anotherSeat(view, item) : move(view, item)) },
+    { name: "note", kind: "", act: () => writeNote(view, item) },
     { name: end, kind: "danger", act: () => giveUp(view, item, end) },
   ];
-  return (item.status === "requested" ? answers : all)
-    .filter((each) => typeof each === "object")
-    .map((each) => ({ ...each, text: translate(`desk.do.${each.name}`) }));
+  const offered = (item.status === "requested" ? answers : all).filter((each) => typeof each === "object");
+  // The first is what staff does most: approve, check in, extend, or move what has not begun.
+  return offered.map((action, position) => ({
+    ...action,
+    text: translate(`desk.do.${action.name}`),
+    primary: position === 0,
+  }));
 }
 
 /** Then the day is read anew, whether the cluster agreed or knew better. */

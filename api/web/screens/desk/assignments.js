@@ -4,21 +4,13 @@ import { apiRequest } from "../../lib/api.js";
 import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput, WEEKDAYS, weekdayPicker } from "../../lib/pickers.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, form, load } from "../admin/forms.js";
-import {
-  dateInput,
-  giveAway,
-  pathOf,
-  releasedList,
-  termsText,
-  WEEKDAYS,
-  weekdayName,
-  words,
-} from "../mine/assignments.js";
+import { giveAway, pathOf, releasedList, termsText, words } from "../mine/assignments.js";
 import { personPicker } from "./person_picker.js";
 
 const MAX_NAMED_DAYS = 12; // of the bookings in the way, whose people are looked up
@@ -70,7 +62,7 @@ export function assignmentDeeds(view, item) {
     },
   });
   return [
-    deed("giveAway", "", (each) => giveAway(each, view.date)),
+    { ...deed("giveAway", "", (each) => giveAway(each, view.date)), primary: true },
     deed("end", "danger", (each) => end(view, each)),
   ];
 }
@@ -80,15 +72,13 @@ async function assign({ space, date }) {
   const desks = space.seats.filter((each) => each.kind !== "room").map((each) => [each.id, each.label]);
   const seat = choice(desks, "", { name: "seat", required: true });
   const min = today(space.timezone);
-  const from = dateInput("from", [date, min].sort()[1], { min });
-  const until = dateInput("until", "", { min: from.value, required: false });
+  const from = dateInput({ name: "from", value: [date, min].sort()[1], min, required: true });
+  const until = dateInput({ name: "until", min: from.value });
   from.addEventListener("input", () => until.setAttribute("min", from.value));
-  const days = WEEKDAYS.map((value) =>
-    el("input", { type: "checkbox", name: "weekday", value, checked: true }),
+  const days = weekdayPicker(words("weekdays"), WEEKDAYS);
+  days.node.addEventListener("change", () =>
+    days.node.querySelector("input")?.setCustomValidity(days.read().length ? "" : words("someDay")),
   );
-  const ticked = () => days.filter((each) => each.checked).map((each) => each.value);
-  for (const each of days)
-    each.addEventListener("change", () => days[0].setCustomValidity(ticked().length ? "" : words("someDay")));
   const made = await form({
     title: words("assign"),
     content: [
@@ -100,21 +90,12 @@ async function assign({ space, date }) {
         field(translate("mine.awayFrom"), from),
         field(translate("mine.awayTo"), until, words("noEndHint")),
       ),
-      el(
-        "fieldset",
-        {},
-        el("legend", { text: words("weekdays") }),
-        el(
-          "div",
-          { class: "desk-weekdays" },
-          days.map((each) => check(weekdayName(each.value), each)),
-        ),
-      ),
+      days.node,
     ],
     send: words("assign"),
     work: async () => {
       const { id } = await who.read();
-      const dates = { from: from.value, until: until.value || null, weekdays: ticked() };
+      const dates = { from: from.value, until: until.value || null, weekdays: days.read() };
       return send(space, { seat_id: seat.value, user_id: id, ...dates });
     },
   });
@@ -184,11 +165,7 @@ async function consentTo(space, { count, bookings, token }) {
 
 async function end({ space }, assignment) {
   const min = [today(space.timezone), assignment.from].sort()[1];
-  const until = dateInput("until", "", {
-    min,
-    required: false,
-    ...(assignment.until && { max: assignment.until }),
-  });
+  const until = dateInput({ name: "until", min, ...(assignment.until && { max: assignment.until }) });
   const what = titleOf(assignment);
   const ended = await form({
     title: words("end"),

@@ -5,16 +5,18 @@
 // as nobody holds it, also in an hour that has begun: whoever gets it stands at the desk.
 
 import { apiRequest } from "../../lib/api.js";
-import { chip, labelled, placeholder, trouble } from "../../lib/components.js";
+import { pageHead, placeholder, segmented, statusChip, trouble } from "../../lib/components.js";
 import { menu } from "../../lib/dialog.js";
 import { clear, el, find, icon } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
+import { DayStepper } from "../../lib/pickers.js";
 import { go, note } from "../../lib/route.js";
+import { keepingFocus, rowActions } from "../../lib/row_actions.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, nearMoment, today } from "../../lib/time.js";
 import { busy, empty, problemText, toast } from "../../lib/ui.js";
-import { Day } from "../book/day.js";
+import { Day, hoursOn } from "../book/day.js";
 import { saveTable } from "../history/csv.js";
 import { dayTitle } from "../mine/labels.js";
 import { deeds, nameOf, tended } from "./actions.js";
@@ -26,25 +28,17 @@ import { seatsAndHours } from "./seats.js";
 const RELOAD_MS = 200; // events that come together are one reading
 const MINUTE_MS = 60_000; // then somebody is late, or an hour is over
 const WIDE_PIXELS = 640;
-const LAYOUTS = ["seats", "list"];
-const STATES = {
-  here: ["good", "✓"],
-  fixed: ["good", "●"],
-  late: ["warn", "!"],
-  confirmed: ["", "●"],
-  completed: ["", "✓"],
-  cancelled: ["warn", "×"],
-  released: ["warn", "⊘"],
-  requested: ["warn", "?"],
-  declined: ["warn", "×"],
-};
+const LAYOUT_ICONS = { seats: "seat", list: "list" };
+const LAYOUTS = Object.keys(LAYOUT_ICONS);
+
+const isDate = (text) => /^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text));
 
 async function show(container, parameters) {
   const all = await tended();
   const space = all.find((each) => each.id === parameters.space) || all[0];
   const view = {
     space,
-    date: parameters.date || today(space?.timezone || "UTC"),
+    date: isDate(parameters.date) ? parameters.date : today(space?.timezone || "UTC"),
     day: null,
     items: [],
     requests: [],
@@ -53,11 +47,12 @@ async function show(container, parameters) {
   };
   view.layout = LAYOUTS.find((each) => each === parameters.as) || LAYOUTS[Number(innerWidth < WIDE_PIXELS)];
   view.body = el("div", { class: "desk" }, placeholder(4));
-  container.append(head(view), el("h2", {}), controls(view, all), view.body);
   if (!space) {
-    clear(view.body).append(empty(translate("book.no-spaces")));
+    container.append(pageHead(translate("desk.title")), empty(translate("book.no-spaces")));
     return undefined;
   }
+  container.append(head(view), el("h2", { class: "desk-day" }), ...controls(view, all), view.body);
+  drawDate(view);
   view.again = () => read(view);
   view.draw = () => draw(view);
   const timers = { soon: 0, minute: setInterval(() => view.day && draw(view), MINUTE_MS) };
@@ -103,17 +98,11 @@ function head(view) {
   const panel = el("div", { class: "panel card" }, el("div", { class: "links" }, isNarrow && daily, rare));
   // A dialog gives the focus back to what had it, and the menu is closed by then.
   panel.addEventListener("click", () => more.focus(), true);
-  return el(
-    "header",
-    { class: "view-head desk-head" },
-    el("h1", { text: translate("desk.title") }),
-    el(
-      "div",
-      { class: "acts" },
-      press("desk.book", "main", "plus", async () => view.day && bookFor(view)),
-      !isNarrow && daily,
-      menu(more, panel),
-    ),
+  return pageHead(
+    translate("desk.title"),
+    press("desk.book", "main", "plus", async () => view.day && bookFor(view)),
+    !isNarrow && daily,
+    menu(more, panel),
   );
 }
 
@@ -121,52 +110,41 @@ function controls(view, all) {
   const turnTo = (change) => {
     Object.assign(view, change);
     note("desk", { space: view.space.id, date: view.date, as: view.layout });
+    drawDate(view);
     read(view);
   };
-  const choice = (options, chosen, act) => {
-    const field = el(
-      "select",
-      { on: { change: () => act(field.value) } },
-      options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
-    );
-    return field;
-  };
-  const date = el("input", {
-    type: "date",
-    required: true,
-    value: view.date,
-    min: "2000-01-01",
-    max: "2100-12-31",
-    on: { change: () => date.value && turnTo({ date: date.value }) },
-  });
+  view.picker = new DayStepper((date) => turnTo({ date }));
   view.search = el("input", {
     type: "search",
     autocomplete: "off",
+    placeholder: translate("admin.search"),
+    "aria-label": translate("admin.search"),
     on: { input: () => view.day && draw(view) },
   });
-  return el(
-    "form",
-    { class: "row no-print desk-controls", on: { submit: (event) => event.preventDefault() } },
-    all.length > 1 &&
-      labelled(
-        translate("book.space"),
-        choice(
-          all.map((each) => [each.id, each.name]),
-          view.space?.id,
-          (id) => turnTo({ space: all.find((each) => each.id === id) }),
-        ),
-      ),
-    labelled(translate("book.date"), date),
-    labelled(
-      translate("book.layout"),
-      choice(
-        LAYOUTS.map((each) => [each, translate(`desk.as.${each}`)]),
-        view.layout,
-        (layout) => turnTo({ layout }),
-      ),
-    ),
-    labelled(translate("admin.search"), view.search),
+  const spaces = el(
+    "select",
+    {
+      "aria-label": translate("book.space"),
+      on: { change: () => turnTo({ space: all[spaces.selectedIndex] }) },
+    },
+    all.map(({ id, name }) => el("option", { value: id, text: name, selected: id === view.space.id })),
   );
+  const layouts = LAYOUTS.map((layout) => [layout, translate(`desk.as.${layout}`), LAYOUT_ICONS[layout]]);
+  return [
+    view.picker.node,
+    el(
+      "div",
+      { class: "no-print desk-controls" },
+      all.length > 1 && spaces,
+      view.search,
+      segmented(translate("book.layout"), layouts, view.layout, (layout) => turnTo({ layout })),
+    ),
+  ];
+}
+
+function drawDate(view) {
+  const { picker, space, date } = view;
+  picker.draw({ value: date, today: today(space.timezone), isOpen: (day) => Boolean(hoursOn(space, day)) });
 }
 
 // The day.
@@ -199,11 +177,10 @@ async function read(view) {
   }
 }
 
-function draw(view) {
+const draw = (view) => keepingFocus(view.body, () => drawDay(view));
+
+function drawDay(view) {
   const { space, date, items } = view;
-  /** @type {any} */
-  const at = document.activeElement;
-  const held = view.body.contains(at) && at.dataset.name;
   const wanted = view.search.value.trim().toLowerCase();
   const matches = (each) =>
     [nameOf(each), each.user?.login || "", each.note || "", labelOf(space.id, each.seat_id)].some((text) =>
@@ -229,11 +206,25 @@ function draw(view) {
     ...(view.day.slots.length
       ? seatsAndHours(view)
       : [el("p", { class: "desk-seats", text: translate("book.shut") })]),
-    shown.length
-      ? el("ul", { class: "items" }, ...shown.map((each) => row(view, each)))
-      : el("p", { class: "items empty", text: translate("desk.nobody") }),
+    shown.length ? el("ul", { class: "items" }, ...shown.map((each) => row(view, each))) : nobody(view),
   );
-  if (held) find(view.body, `[data-name="${CSS.escape(held)}"]`)?.focus();
+}
+
+function nobody(view) {
+  const button = (text, click) => el("button", { type: "button", text, on: { click } });
+  const showAll = () => {
+    view.search.value = "";
+    view.search.focus();
+    draw(view);
+  };
+  if (view.items.length) return empty(translate("desk.noMatch"), button(translate("book.clear"), showAll));
+  const isAhead = view.day.slots.some((slot) => slot.to > Date.now());
+  return empty(
+    translate("desk.nobody"),
+    isAhead
+      ? button(translate("desk.bookFirst"), () => busy(null, () => bookFor(view)))
+      : button(translate("book.next-day"), () => view.picker.next.click()),
+  );
 }
 
 /** What waits for an answer in the space, on whatever day. */
@@ -287,22 +278,8 @@ function row(view, item, day = "") {
         el("span", { class: "quiet", text: translate("desk.lapses", { when: nearMoment(item.lapses_at) }) }),
       item.seat_unavailable && el("span", { class: "problem", text: translate("desk.noSeat") }),
     ),
-    chip(...STATES[state], translate(`desk.is.${state}`)),
-    el(
-      "div",
-      { class: "acts" },
-      deeds(view, item).map(({ name, text, kind, act }) => {
-        const button = el("button", {
-          type: "button",
-          class: kind,
-          text,
-          data: { act: name, name: `${item.id} ${name}` },
-          "aria-label": `${text}: ${nameOf(item)}`,
-          on: { click: () => busy(button, act) },
-        });
-        return button;
-      }),
-    ),
+    statusChip(state, translate(`desk.is.${state}`)),
+    rowActions(nameOf(item), deeds(view, item), `${item.id}${day && " request"}`),
   );
 }
 

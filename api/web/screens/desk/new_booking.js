@@ -4,6 +4,7 @@ import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { labelOf, placeName } from "../../lib/spaces.js";
+import { clock } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { choice, field, form, ValidationError } from "../admin/forms.js";
 import { durationText } from "../mine/labels.js";
@@ -23,6 +24,27 @@ const OF_THE_PERSON = [
   "too-much-that-month",
 ];
 
+const USUAL_STAY_MS = 60 * 60_000;
+const MIN_LEFT_MS = 45 * 60_000;
+
+/**
+ * The first of `starts` from which a desk is free for a useful time: an hour, most of it still ahead. So a walk-in
+ * at 16:45 sits down at once and stays until 18:00. If there is none, one slot.
+ */
+function suggestedStay(view, starts, seatId) {
+  const { slots, space } = view.day;
+  const stays = starts.map((first) => {
+    const { from } = slots[first];
+    const until = Math.min(Math.max(from + USUAL_STAY_MS, Date.now() + MIN_LEFT_MS), slots.at(-1).to);
+    const last = slots.findIndex((slot) => slot.to >= until);
+    return { first, slots: last - first + 1, free: seatsFree(view, from, slots[last].to) };
+  });
+  const isPossible = (stay) =>
+    stay.slots * space.slot_minutes <= (space.policy.longest_minutes ?? Infinity) &&
+    stay.free.some((seat) => (seatId ? seat.id === seatId : !seat.capacity));
+  return stays.find(isPossible) ?? { first: starts[0], slots: 1 };
+}
+
 /** Book for a guest, or for somebody with an account; `at` is a slot of the day, `seat` the id of a seat. */
 export async function bookFor(view, at = -1, seat = "") {
   const { day, space } = view;
@@ -32,11 +54,16 @@ export async function bookFor(view, at = -1, seat = "") {
     return;
   }
   const who = personPicker({ guests: true });
+  const suggested = suggestedStay(view, at < 0 ? open.slice(0, 2).map((slot) => slot.number) : [at], seat);
   const start = choice(
-    open.map((slot) => [String(slot.number), slot.name]),
-    String(at < 0 ? open[0].number : at),
+    open.map(({ number, name, from }) => [
+      String(number),
+      from <= Date.now() ? `${translate("book.now")} (${name})` : name,
+    ]),
+    String(suggested.first),
     { name: "start" },
   );
+  let chosenLength = ""; // until the user chooses one, it follows the start
   const [length, where] = [
     choice([], "", { name: "slots" }),
     choice([], "", { name: "seat", required: true }),
@@ -50,12 +77,11 @@ export async function bookFor(view, at = -1, seat = "") {
     );
   const fit = () => {
     const first = Number(start.value);
-    const left = day.slots.slice(first).map((_, number) => number + 1);
-    refill(
-      length,
-      left.map((slots) => [String(slots), durationText(slots * space.slot_minutes)]),
-      length.value || "1",
-    );
+    const lengths = day.slots.slice(first).map((slot, more) => {
+      const duration = durationText((more + 1) * space.slot_minutes);
+      return [String(more + 1), translate("desk.until", { duration, time: clock(slot.ends_at) })];
+    });
+    refill(length, lengths, chosenLength || String(suggestedStay(view, [first], wanted).slots));
     const last = day.slots[first + Number(length.value || 1) - 1];
     const free = seatsFree(view, day.slots[first].from, last.to);
     const isLost = wanted && !free.some((each) => each.id === wanted);
@@ -71,6 +97,9 @@ export async function bookFor(view, at = -1, seat = "") {
   where.addEventListener("change", () => {
     wanted = where.value;
     fit();
+  });
+  length.addEventListener("change", () => {
+    chosenLength = length.value;
   });
   for (const each of [start, length]) each.addEventListener("change", fit);
   fit();

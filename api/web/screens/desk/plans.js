@@ -5,6 +5,7 @@ import { apiRequest } from "../../lib/api.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, hoursName } from "../../lib/time.js";
@@ -192,7 +193,7 @@ function placeFields({ space }, before, first = []) {
   };
 }
 
-const dateField = (value) => el("input", { type: "date", name: "date", required: true, value });
+const dateField = (value) => dateInput({ name: "date", required: true, value });
 
 async function newSeries(plans) {
   const [date, place] = [dateField(plans.date), placeFields(plans)];

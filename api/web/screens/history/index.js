@@ -1,15 +1,15 @@
-// The history: every booking one has ever made, newest first, by state, days and space; what became of each;
+// The history: every booking one has ever made, the latest date first, by state, days and space; what became of each;
 // a copy as CSV; the address for calendar programs.
 //
-// The filters stand in the address, so that a reload and "back" keep them. Pages follow their cursor; when
-// something happens, what is shown is read again up to where one has got. What became of a booking is asked
-// when somebody opens it.
+// The filters are in the address, so that a reload and "back" keep them. The API lists bookings in the order in
+// which they were made, so many are read at once and sorted here. What became of a booking is read when it is opened.
 
 import { apiRequest } from "../../lib/api.js";
-import { chip, labelled, placeholder, trouble } from "../../lib/components.js";
+import { labelled, pageHead, placeholder, statusChip, trouble } from "../../lib/components.js";
 import { clear, el, icon } from "../../lib/dom.js";
 import { followOwn, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { note } from "../../lib/route.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { dateOf, dayName, foreignZone, hoursName } from "../../lib/time.js";
@@ -20,21 +20,17 @@ import { showTimeline } from "./timeline.js";
 
 const PAGE = 25;
 const MAX_PAGE = 200; // the most that a node gives at once
+const BATCH_PAGES = 10; // read at once; older bookings follow when all of these have been shown
 const RELOAD_MS = 300; // events that come together are one reading
-const STATES = {
-  confirmed: ["good", "●"],
-  completed: ["", "✓"],
-  cancelled: ["warn", "×"],
-  released: ["warn", "⊘"],
-  requested: ["warn", "…"],
-  declined: ["warn", "×"],
-};
+const STATUSES = ["confirmed", "completed", "cancelled", "released", "requested", "declined"];
 const FILTERS = ["status", "from", "to", "space_id"];
 
 async function show(container, parameters) {
   const view = {
     items: [],
     next: null,
+    shown: PAGE,
+    pages: BATCH_PAGES,
     turn: 0,
     timer: 0,
     stopped: false,
@@ -48,19 +44,14 @@ async function show(container, parameters) {
     translate("history.csv"),
   );
   const bar = el("form", {
-    class: "row no-print",
+    class: "row filters no-print",
     "aria-label": translate("history.filters"),
     on: { submit: (event) => event.preventDefault() },
   });
-  container.append(
-    el("header", { class: "view-head" }, el("h1", { text: translate("history.title") }), csv),
-    bar,
-    view.list,
-    calendarCard(),
-  );
+  container.append(pageHead(translate("history.title"), csv), bar, view.list, calendarCard());
   const soon = () => {
     clearTimeout(view.timer);
-    view.timer = setTimeout(() => read(view, false), RELOAD_MS);
+    view.timer = setTimeout(() => read(view), RELOAD_MS);
   };
   const stops = [followOwn(["deskraft.booking"], soon), onReset(soon)];
   const stop = () => {
@@ -69,7 +60,7 @@ async function show(container, parameters) {
     for (const stop of stops) stop();
   };
   drawFilters(view, bar, await spaces().catch(() => []));
-  await read(view, false);
+  await read(view);
   return stop;
 }
 
@@ -80,7 +71,8 @@ function drawFilters(view, bar, all) {
   const changed = (name, field) => () => {
     filter[name] = field.value;
     note("history", Object.fromEntries(Object.entries(filter).filter(([, value]) => value)));
-    read(view, false, true);
+    Object.assign(view, { shown: PAGE, pages: BATCH_PAGES });
+    read(view);
   };
   const choice = (name, options) => {
     const field = el(
@@ -92,12 +84,9 @@ function drawFilters(view, bar, all) {
     return field;
   };
   const day = (name) => {
-    const field = el("input", {
-      type: "date",
+    const field = dateInput({
       name,
       value: filter[name],
-      min: "2000-01-01",
-      max: "2100-12-31",
     });
     field.addEventListener("change", changed(name, field));
     return field;
@@ -107,7 +96,7 @@ function drawFilters(view, bar, all) {
       translate("history.status"),
       choice("status", [
         ["", translate("history.any")],
-        ...Object.keys(STATES).map((each) => [each, translate(`history.${each}`)]),
+        ...STATUSES.map((each) => [each, translate(`history.${each}`)]),
       ]),
     ),
     labelled(
@@ -124,28 +113,39 @@ const query = ({ filter }) =>
 
 // The list.
 
-/**
- * Read the next page, or, without `more`, anew as much as is shown. `fresh`: another filter begins at the
- * top.
- */
-async function read(view, more, fresh = false) {
+const latestFirst = (one, other) => Date.parse(other.starts_at) - Date.parse(one.starts_at);
+
+/** Read the list anew. `focusAt`: the position of the row that then gets the focus. */
+async function read(view, focusAt = -1) {
   view.turn += 1;
   const { turn } = view;
-  const asked = query(view);
-  const limit = more || fresh ? PAGE : Math.min(MAX_PAGE, Math.max(PAGE, view.items.length));
-  asked.set("limit", String(limit));
-  if (more) asked.set("cursor", view.next);
+  const parameters = query(view);
+  parameters.set("limit", String(MAX_PAGE));
   try {
-    const { body } = await apiRequest("GET", `/history?${asked}`);
-    if (view.stopped || turn !== view.turn) return;
-    view.items = more ? [...view.items, ...body.items] : body.items;
-    view.next = body.next;
-    draw(view, more ? body.items[0]?.id : null);
+    const items = [];
+    let next = "";
+    for (let page = 0; page < view.pages && next !== null; page += 1) {
+      if (next) parameters.set("cursor", next);
+      const { body } = await apiRequest("GET", `/history?${parameters}`);
+      if (view.stopped || turn !== view.turn) return;
+      items.push(...body.items);
+      next = body.next;
+    }
+    Object.assign(view, { items: items.sort(latestFirst), next });
+    draw(view, items[focusAt]?.id);
   } catch (problem) {
     if (view.stopped || turn !== view.turn) return;
     if (view.items.length) toast(problemText(problem), { kind: "bad" });
-    else clear(view.list).append(trouble(problem, () => read(view, false)));
+    else clear(view.list).append(trouble(problem, () => read(view)));
   }
+}
+
+async function showMore(view) {
+  const first = Math.min(view.shown, view.items.length);
+  view.shown = first + PAGE;
+  if (first < view.items.length) return draw(view, view.items[first].id);
+  view.pages += BATCH_PAGES;
+  return read(view, first);
 }
 
 function draw(view, focused) {
@@ -153,14 +153,14 @@ function draw(view, focused) {
   /** @type {any} */
   const at = document.activeElement;
   const held = view.list.contains(at) ? at.closest("[data-booking]")?.dataset.booking : null;
-  const rows = view.items.map((booking) => row(booking, open.has(booking.id)));
+  const rows = view.items.slice(0, view.shown).map((booking) => row(booking, open.has(booking.id)));
   clear(view.list).append(
     el("p", {
       class: "quiet",
       role: "status",
       text:
         view.items.length || !view.next
-          ? translate("history.shown", { count: view.items.length })
+          ? translate("history.shown", { count: rows.length })
           : translate("history.keepLooking"),
     }),
   );
@@ -179,12 +179,12 @@ function draw(view, focused) {
         el("a", { class: "button main", href: "#/book", text: translate("mine.book") }),
       ),
     );
-  if (view.next) {
+  if (view.next || rows.length < view.items.length) {
     const more = el("button", {
       type: "button",
       class: "more no-print",
       text: translate("history.more"),
-      on: { click: () => busy(more, () => read(view, true)) },
+      on: { click: () => busy(more, () => showMore(view)) },
     });
     view.list.append(more);
   }
@@ -197,7 +197,6 @@ function draw(view, focused) {
 }
 
 function row(booking, open) {
-  const [kind, glyph] = STATES[booking.status];
   const space = spaceOf(booking.space_id);
   const timeline = el("div", { class: "story" });
   const box = el(
@@ -221,7 +220,7 @@ function row(booking, open) {
         el("strong", { text: booking.seat_label }),
         el("span", { text: space?.name || booking.space_id }),
       ),
-      chip(kind, glyph, translate(`history.${booking.status}`)),
+      statusChip(booking.status, translate(`history.${booking.status}`)),
     ),
     timeline,
   );

@@ -4,24 +4,16 @@ import { apiRequest } from "../../lib/api.js";
 import { chip } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput, WEEKDAYS, weekdayName } from "../../lib/pickers.js";
 import { labelOf, spaceOf } from "../../lib/spaces.js";
-import { dayName, daysAfter, inWords, today } from "../../lib/time.js";
+import { dayName, daysAfter, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { button, field, form } from "../admin/forms.js";
-
-export const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
-const A_MONDAY = "2024-01-01";
 
 export const words = (key, values) => translate(`assignments.${key}`, values);
 
 export const pathOf = ({ space_id: space, id = "" }) =>
   `/api/v1/spaces/${encodeURIComponent(space)}/assignments${id && `/${encodeURIComponent(id)}`}`;
-
-export const weekdayName = (name) =>
-  inWords(daysAfter(A_MONDAY, WEEKDAYS.indexOf(name)), { weekday: "short" });
-
-export const dateInput = (name, value, more = {}) =>
-  el("input", { type: "date", name, value, required: true, max: "2100-12-31", ...more });
 
 const todayIn = (assignment) => today(spaceOf(assignment.space_id)?.timezone ?? "UTC");
 const datesText = ({ first, last }) =>
@@ -31,7 +23,9 @@ const datesText = ({ first, last }) =>
 export function termsText(assignment) {
   const { weekdays, from, until } = assignment;
   return [
-    weekdays.length === WEEKDAYS.length ? words("everyDay") : weekdays.map(weekdayName).join(", "),
+    weekdays.length === WEEKDAYS.length
+      ? words("everyDay")
+      : weekdays.map((day) => weekdayName(day)).join(", "),
     from > todayIn(assignment) && words("since", { date: dayName(from) }),
     until ? words("until", { date: dayName(until) }) : words("noEnd"),
   ]
@@ -43,7 +37,9 @@ export function termsText(assignment) {
 export async function giveAway(assignment, date = "") {
   const min = [todayIn(assignment), assignment.from].sort()[1];
   const limits = assignment.until ? { min, max: assignment.until } : { min };
-  const [first, last] = ["first", "last"].map((name) => dateInput(name, date || min, limits));
+  const [first, last] = ["first", "last"].map((name) =>
+    dateInput({ name, value: date || min, required: true, ...limits }),
+  );
   first.addEventListener("input", () => {
     last.min = first.value;
     if (last.value < first.value) last.value = first.value;

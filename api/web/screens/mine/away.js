@@ -5,12 +5,13 @@ import { labelled } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { releaseAll } from "./assignments.js";
 
 /** Open the dialog; `done` is called when something was given up. The days of the user's `assignments` are given away. */
 export function openAway(done, assignments = []) {
-  const day = () => el("input", { type: "date", required: true, max: "2100-12-31" });
+  const day = () => dateInput({ required: true });
   const [first, last] = [day(), day()];
   const notice = el("p", { class: "problem", role: "alert" });
   const opened = dialog({

@@ -10,6 +10,7 @@ import { labelled, placeholder } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
 import { clear, el, find } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { user } from "../../lib/session.js";
 import { placeName, spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, hoursName, offsetOf, today } from "../../lib/time.js";
@@ -47,12 +48,10 @@ export function openMove(booking, done, series = null) {
     start: booking.starts_at,
     seat: booking.seat_id,
   };
-  form.date = el("input", {
-    type: "date",
+  form.date = dateInput({
     required: true,
     value: dateOf(booking.starts_at),
     min: today(space.timezone),
-    max: "2100-12-31",
     on: { change: () => form.date.value && loadDay(form) },
   });
   const lengths = [...new Set([...Array(MAX_SLOTS).keys()].map((each) => each + 1).concat(form.slots))].sort(
