@@ -10,7 +10,7 @@ from tests.api.test_front_desk import id_of
 from tests.browser.booking import open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, row_action
 from tests.browser.test_desk import at_the_desk
 
 
@@ -68,7 +68,7 @@ async def test_a_fixed_desk(node: Node, open_page: OpenPage, language: str, devi
     await mine.first.click()
     await expect(own.locator(".book-bar a.main")).to_have_attribute("href", "#/mine")
 
-    await holder_row.locator("[data-act=end]").click()
+    await row_action(holder_row, "end")
     await form.locator("button.danger").click()
     await expect(mine).to_have_count(0)
 

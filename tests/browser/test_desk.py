@@ -68,7 +68,7 @@ async def test_a_day_at_the_front_desk(node: Node, open_page: OpenPage, language
         grid = page.locator(".desk-seats")
         await expect(grid.get_by_role("button", name="alice")).to_be_visible()
         await assert_accessible(page)
-        await page.get_by_role("button", name="List").click()
+        await page.get_by_role("button", name="List", exact=True).click()
     await expect(row(page, "alice")).to_contain_text(words["late"])
 
     await act(page, "alice", "here")

@@ -11,7 +11,7 @@ from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen, place, set_clock
-from tests.browser.pages import assert_accessible, log_in
+from tests.browser.pages import assert_accessible, log_in, row_action
 
 
 async def desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
@@ -73,7 +73,7 @@ async def test_a_series_is_approved_at_once(node: Node, open_page: OpenPage) -> 
     await called(node, alice, "/api/v1/series", place("A1", MONDAY, 10) | {"rrule": "FREQ=WEEKLY;COUNT=3"})
     page = await desk(node, open_page, language="en")
     await expect(page.locator("[data-request]")).to_have_count(3)
-    await page.locator("[data-act=approveSeries]").first.click()
+    await row_action(page.locator("[data-request]").first, "approveSeries")
     await expect(page.locator("[data-request]")).to_have_count(0)
     assert await places(node, alice) == [("A1", "confirmed")] * 3
 

@@ -166,8 +166,8 @@ async def test_what_a_dialog_is_for_is_in_sight(node: Node, open_page: OpenPage)
 async def test_tabs_of_a_phone(node: Node, open_page: OpenPage) -> None:
     """All of them are seen at once under the thumb, with icons. A visitor has none, and a member no Cluster."""
     await node.register("alice")
-    room = {"id": "R1", "kind": "room", "capacity": 4}
-    await called(node, await node.admin(), "/api/v1/admin/spaces", {**LARGE, "seats": [room]})
+    room = {"kind": "room", "capacity": 4}
+    assert (await node.patch("/api/v1/admin/spaces/hq/seats/B1", room, await node.admin())).ok
     page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
     await expect(page.locator("#nav")).to_be_hidden()
     await log_in(page, "alice", PASSWORD)
@@ -207,9 +207,12 @@ async def test_a_long_name_is_whole_and_paper_has_the_date(node: Node, open_page
 
 
 async def test_filters_are_folded_away_and_counted(node: Node, open_page: OpenPage) -> None:
-    seats = [{"id": "S1", "attributes": ["window"]}, {"id": "S2", "attributes": ["monitor"]}]
-    await called(node, await node.admin(), "/api/v1/admin/spaces", {**LARGE, "seats": seats})
-    page = await at_home(node, open_page, "hall", TUESDAY, device="phone")
+    admin = await node.admin()
+    for seat, attribute in (("A1", "window"), ("A2", "monitor")):
+        assert (
+            await node.patch(f"/api/v1/admin/spaces/hq/seats/{seat}", {"attributes": [attribute]}, admin)
+        ).ok
+    page = await at_home(node, open_page, "hq", TUESDAY, device="phone")
     fold, boxes = page.get_by_role("button", name="Filters"), page.get_by_role("checkbox")
     await expect(fold).to_have_attribute("aria-expanded", "false")
     await expect(boxes).to_have_count(0)
@@ -219,4 +222,5 @@ async def test_filters_are_folded_away_and_counted(node: Node, open_page: OpenPa
     await fold.click()
     await expect(fold).to_have_text("Filters · 2")
     await page.get_by_role("button", name="Show all").click()
-    await expect(page.locator(".book-tile")).to_have_count(2)
+    await expect(tile(page, "A1")).to_be_visible()
+    await expect(fold).to_have_text("Filters")
