@@ -1,6 +1,6 @@
 """Passes: `Client.passes` of both clients. Amounts are desk days or room hours.
 
-    await client.passes.grant(10, user_id=await client.people.find("ada"), expires_on="2027-03-31", key=invoice_id)
+    await client.passes.grant(10, user_id=await client.people.find("ada"), valid_until="2027-03-31", key=invoice_id)
     await client.passes.mine()
 
 A booking that cannot be paid for raises Refused "no-pass". All but `mine` and `cost` are for staff and administrators.
@@ -65,16 +65,21 @@ class Passes:
         user_id: str = "",
         group_id: str = "",
         expires_on: date | str = "",
+        valid_until: date | str = "",
         reason: str = "",
         key: str | None = None,
     ) -> LedgerLineView:
-        """Grant passes to a person or a group. Repeated with the same `key`, it counts once. Raises Refused: "pass-expired"."""
+        """Grant passes to a person or a group. Repeated with the same `key`, it counts once. Raises Refused: "pass-expired".
+
+        `valid_until` is the last date that they can pay for, and `expires_on` the last on which they can be spent.
+        """
         body = _given(
             amount=amount,
             unit=unit,
             user_id=user_id,
             group_id=group_id,
             expires_on=str(expires_on),
+            valid_until=str(valid_until),
             reason=reason,
         )
         return await self._client.send("POST", _ALL, body, LedgerLineView, key=key)
@@ -88,6 +93,7 @@ class Passes:
         user_id: str = "",
         group_id: str = "",
         expires_on: date | str = "",
+        valid_until: date | str = "",
         key: str | None = None,
     ) -> LedgerLineView:
         """Add to a balance, or take a negative amount from it. Raises Refused: "balance-too-low"."""
@@ -97,6 +103,7 @@ class Passes:
             user_id=user_id,
             group_id=group_id,
             expires_on=str(expires_on),
+            valid_until=str(valid_until),
             reason=reason,
         )
         return await self._client.send("POST", _ALL + "/corrections", body, LedgerLineView, key=key)

@@ -145,9 +145,19 @@ MAX_HISTORY_MONTHS = 1_200  # of a retention period: invalid-body
 MAX_PASS_ACCOUNTS = 200_000  # holders of passes, counted once for each unit: too-many-passes
 MAX_PASS_LOTS = 50  # different expiry dates in one balance: too-many-passes
 MAX_PASS_AMOUNT = 100_000  # days or hours in one grant or correction: invalid-body
-MAX_LEDGER_LINES = 200_000  # lines of the ledger of passes; the oldest is deleted, and the totals stay
+MAX_LEDGER_LINES = (
+    200_000  # lines of the ledger of passes; refunds are netted, else the oldest line is deleted
+)
 MAX_LEDGER_LINES_PER_HOLDER = 5_000  # as MAX_LEDGER_LINES, for one holder
-LEDGER_LINES_SHARE = 1_000  # a user who has more lines in a full ledger replaces their own oldest
+RENEWED_PASS_DAYS = 30  # how much longer a pass lasts that the office refunds too late to be used
+PAYMENTS_EXAMINED = (
+    32  # a user's latest paid bookings, with which a refund exchanges its pass for one that lasts longer
+)
+STAFF_UNDO_MS = 3600 * 1000  # after its start, staff can still undo a booking with a full refund
+PROMOTION_NOTICE_MS = (
+    3600 * 1000
+)  # a waitlist promotion that comes less than this before the cutoff can be given back
+PROMOTION_RETURN_MS = 15 * 60 * 1000  # until this long after its start
 LEDGER_SWEEP_STEP = 2_000  # lines that one entry examines for a retention period; the rest in the next entry
 MAX_SINKS = 20  # webhooks and other sinks: too-many-sinks
 MAX_HELD_EVENTS = 500  # events of one sink that await a retry; it gets no new ones until some are delivered

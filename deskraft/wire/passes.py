@@ -12,14 +12,16 @@ from deskraft.wire.groups import GroupNameView
 
 PassUnit = Literal["day", "room_hour"]  # in requests
 KnownUnit = Annotated[str, known("day", "room_hour")]
+KnownCause = Annotated[str, known("moved", "unavailable", "staff", "declined", "promotion", "erased")]
 Amount = int | float
 
 
 class LotView(Struct, frozen=True):
-    """A part of a balance, and the last date on which it can be spent; null if it does not expire."""
+    """A part of a balance, the last date on which it can be spent, and the last date that it can pay for; null: there is none."""
 
     amount: Amount
     expires_on: str | None
+    valid_until: str | None = None
 
 
 class BalanceView(Struct, frozen=True):
@@ -45,14 +47,23 @@ class LedgerLineView(Struct, frozen=True):
     unit: KnownUnit
     amount: Amount
     balance: Amount
-    user: Annotated[PersonView | None, Meta(description="The holder, or who spent a group's pass.")]
+    user: Annotated[
+        PersonView | None, Meta(description="The holder, or who spent a group's pass; null once erased.")
+    ]
     group: GroupNameView | None
     expires_on: str | None
     booking_id: str | None
     space_id: str | None
-    date: Annotated[str | None, Meta(description="The local date of a desk day.")]
+    date: Annotated[str | None, Meta(description="The local date that it pays for.")]
     by: Annotated[PersonView | None, Meta(description="Who granted or corrected.")]
     reason: str | None
+    valid_until: str | None = None
+    cause: Annotated[
+        KnownCause | None,
+        Meta(
+            description="Why it is no ordinary charge, refund or expiry. A move refunds one date and charges another."
+        ),
+    ] = None
 
 
 class PassesView(Struct, frozen=True):

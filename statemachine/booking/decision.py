@@ -28,6 +28,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     validate_placement,
     validate_slots,
 )
+from deskraft.statemachine.booking.cutoff import check_cancel_policy
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.policies import DECISION_VERSION, LimitViolation, covers
@@ -214,4 +215,4 @@ def _check_cutoff(
     """Leaving a running booking early is no cancellation."""
     if booking.start_cell * CELL_MS <= context.now_ms:
         return None
-    return policies.check_cancel_policy(tables, context, actor_id, booking, instead=want)
+    return check_cancel_policy(tables, context, actor_id, booking, instead=want)

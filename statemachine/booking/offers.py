@@ -1,8 +1,9 @@
-"""The alternatives of a refusal: free places that `decide` allows the same person."""
+"""The alternatives of a refusal: free places that `decide` allows the same person. Those that cost no pass come first."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 from msgspec.structs import replace
 
@@ -12,6 +13,8 @@ from deskraft.statemachine.booking.bookings.model import Alternative, Booking, B
 from deskraft.statemachine.booking.bookings.placement import end_of
 from deskraft.statemachine.booking.hidden_seats import hiding_zone
 from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION
+from deskraft.statemachine.booking.passes.prices import cheapest_first
 from deskraft.statemachine.limits import MAX_ALTERNATIVES_TRIED
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -59,7 +62,11 @@ def alternatives_to(
         request = decision.Request(actor_id, other, for_user_id, leaving=leaving, pending_items=pending_items)
         return not decision.decide(tables, context, request)
 
-    return find_alternatives(tables.occupancy, want, tables.now_ms, may, MAX_ALTERNATIVES_TRIED)
+    ranked = partial(cheapest_first, tables, for_user_id or actor_id, want.space_id)
+    places = find_alternatives(tables.occupancy, want, tables.now_ms, may, MAX_ALTERNATIVES_TRIED, ranked)
+    if payer is None or tables.version < CHARGING_VERSION:
+        return places
+    return tuple(sorted(places, key=lambda place: payer.tariff.unit_of(place.seat_id) is not None))
 
 
 def _overlap(one: BookSeat, other: BookSeat) -> bool:

@@ -1,4 +1,4 @@
-"""Whose policy applies, who is exempt, and what needs approval or is too late to cancel. `decision.py` puts these together.
+"""Whose policy applies, who is exempt, and what needs approval. `decision.py` puts these together.
 
 Every limit is off until an administrator sets it, and administrators are exempt from all of them, though never from the overlap check.
 A change of policy never touches bookings that were accepted before it.
@@ -20,14 +20,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
 from deskraft.statemachine.budget import METERED_VERSION
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Limit, Policy, ZoneRules
-from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.tables import Tables
 
 DECISION_VERSION = 3  # the version since when `decision.py` checks; before it, `deprecated.py`
 
@@ -168,31 +167,6 @@ def zone_name(tables: Tables, space_id: str, seat_id: str) -> str:
     """The zone of a seat; empty: none."""
     details = tables.spaces.details_of(space_id, seat_id)
     return "" if details is None else details.zone
-
-
-def check_cancel_policy(
-    tables: Tables, context: ApplyContext, actor_id: str, booking: Booking, instead: BookSeat | None = None
-) -> LimitViolation | None:
-    """The policy the actor would break by cancelling a booking or moving it away, or None.
-
-    `instead` is the target of a move: if it covers all of the booking's time, nothing counts as cancelled. Only what is
-    approved counts: a request can be cancelled at any time.
-    """
-    approved = approved_booking(tables, booking)
-    if approved is None:
-        return None
-    booking = approved
-    if instead is not None and instead.space_id == booking.space_id:
-        end_cell = instead.start_cell + instead.slots * instead.grid.slot_cells
-        if instead.start_cell <= booking.start_cell and booking.end_cell <= end_cell:
-            return None
-    policy = policy_for(tables, booking.user_id, booking.space_id, booking.seat_id)
-    if policy is None or not policy.cancel_cutoff_minutes or is_staff(tables, actor_id, booking.space_id):
-        return None
-    cutoff_ms = policy.cancel_cutoff_minutes * MINUTE_MS
-    if context.now_ms <= booking.start_cell * CELL_MS - cutoff_ms:
-        return None
-    return "too-late-to-cancel", Limit(policy.cancel_cutoff_minutes)
 
 
 def covers(booking: Booking, want: BookSeat) -> bool:

@@ -19,6 +19,7 @@ BURST_DUE = "n:"
 RECHECK_DUE = "k:"
 CHANGE_DUE = "c:"
 LOT_DUE = "x:"
+REFUND_DUE = "y:"
 # Stale heap entries allowed beyond twice the number of live ones.
 STALE_DUES_KEPT = 1_000
 

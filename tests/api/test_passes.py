@@ -12,7 +12,7 @@ import pytest
 from deskraft.api.core.local_time import grid_for
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.passes import store
-from deskraft.statemachine.booking.passes.prices import price
+from deskraft.statemachine.booking.passes.prices import dated
 from deskraft.statemachine.spaces.spaces.model import Space
 from scripts.tools.model.derived import differences
 from scripts.tools.model.passes import violations
@@ -260,7 +260,7 @@ async def test_staff_grants_once_corrects_with_a_reason_and_exports(office: Offi
     await expect_problem(await node.post(PASSES + "/corrections", less, clerk), 409, "balance-too-low")
     assert await office.totals("granted", "corrected", "balance") == [2.5, -2, 0.5]
     rows = (await (await node.get(PASSES + "/ledger?format=csv", clerk)).text()).splitlines()
-    assert len(rows) == 3 and ",corrected,alice,,room_hour,-2,0.5," in rows[2] and rows[2].endswith(",'=typo")
+    assert len(rows) == 3 and ",corrected,alice,,room_hour,-2,0.5," in rows[2] and rows[2].endswith(",'=typo,,")
 
 
 async def test_exported_balances_import_unchanged(office: Office) -> None:
@@ -320,7 +320,9 @@ def test_desk_days_are_local_dates_even_when_the_clocks_change(zone: str) -> Non
         for hour in range(12 * 24):
             start = first + timedelta(hours=hour)
             cell = int(start.timestamp()) // 300
-            dues = price("day", BookSeat("b", zone, "A1", cell, 2, grid_for(space, cell, 2, None)))
+            dues = dated(
+                "day", BookSeat("b", zone, "A1", cell, 2, grid_for(space, cell, 2, None)), cell, cell + 24
+            )
             dates = {
                 (start + timedelta(hours=more)).astimezone(ZoneInfo(zone)).toordinal() for more in (0, 1)
             }

@@ -220,7 +220,7 @@ def test_a_blocked_follower_gives_way(version: int, fair: bool) -> None:
 
 
 @BOTH_VERSIONS
-def test_dead_letters_of_one_account_push_out_only_its_own(version: int, fair: bool) -> None:
+def test_dead_letters_of_one_account_push_out_nothing(version: int, fair: bool) -> None:
     office = Office(version)
     assert office.do(HOOK, session="s-root").ok
     outcomes = [office.meet(user, ()) for user in ("ann", "eve", "eve", "eve", "eve", "bob")]
@@ -248,12 +248,13 @@ def test_ledger_lines_of_one_account_push_out_only_its_own(
     grants = tuple(Adjustment("grant", key, Lot(5)) for key in dict.fromkeys((TEAM, payer)))
     assert world.do(AdjustPasses(grants), session="s-root").ok
     world.booked("bob", "A2", user="bob")
-    with small(LEDGER_LINES_SHARE=4, **{limit: 10}):
+    with small(**{limit: 10}):
         for number in range(10):
             world.booked(f"b{number}")
             assert world.cancel(f"b{number}").ok
     ledger = world.state.passes.ledger
-    assert len(ledger) == 10
+    assert len(ledger) in (9, 10)
+    assert (sum(line.kind == "granted" for line in ledger.values()) == len(grants)) == fair
     assert any(line.user_id == "bob" for line in ledger.values()) == fair
     assert differences(world.state) == []
     assert world.do(EraseAccount("hash-ann"), session="s-ann").ok

@@ -1,4 +1,4 @@
-"""Turns an amount and an expiry date into a lot."""
+"""Turns an amount and its dates into a lot."""
 
 from __future__ import annotations
 
@@ -25,10 +25,12 @@ def stored_amount(unit: Unit, amount: float) -> int:
     return round(amount * 60)
 
 
-def lot_of(state: State, amount: int, expires_on: date | None) -> Lot:
-    """Passes are good in every space, so they last until their date has ended in all of them."""
-    if expires_on is None:
+def lot_of(state: State, amount: int, expires_on: date | None, valid_until: date | None = None) -> Lot:
+    """Passes are good in every space, so they last until the earlier of their dates has ended in all of them."""
+    last_day = min(filter(None, (expires_on, valid_until)), default=None)
+    if last_day is None:
         return Lot(amount)
     zones = {space.timezone for space in state.spaces.by_id.values()} or {"UTC"}
-    ends = max(first_instant(zone_of(each), expires_on + timedelta(days=1), 0) for each in zones)
-    return Lot(amount, expires_on.toordinal(), ends * 1000)
+    ends = max(first_instant(zone_of(name), last_day + timedelta(days=1), 0) for name in zones)
+    expires, valid = (day.toordinal() if day else 0 for day in (expires_on, valid_until))
+    return Lot(amount, expires, ends * 1000, valid)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import datetime
+from datetime import date, datetime
 from itertools import islice
 from typing import Annotated, Any
 
@@ -47,9 +47,10 @@ from deskraft.statemachine.limits import MAX_BOOKING_CELLS, MAX_BOOKING_SLOTS, M
 from deskraft.statemachine.state import State
 from deskraft.wire.passes import BalancesView, CostView, LedgerLineView, LedgerView, PassesView, PassUnit
 
-BALANCE_COLUMNS = ("login", "group", "unit", "amount", "expires_on")
+BALANCE_COLUMNS = ("login", "group", "unit", "amount", "expires_on", "valid_until")
 LEDGER_COLUMNS = (
     "number", "at", "kind", "login", "group", "unit", "amount", "balance", "expires_on", "space", "date", "booking_id", "by", "reason",
+    "valid_until", "cause",
 )  # fmt: skip
 _PROBLEMS = ("forbidden", "user-not-found", "unknown-group", "pass-expired", "too-many-passes", "no-room")
 
@@ -64,6 +65,7 @@ class GrantBody(Body, frozen=True, omit_defaults=True):
     expires_on: Annotated[LocalDate | None, Meta(description="The last date on which they can be spent.")] = (
         None
     )
+    valid_until: Annotated[LocalDate | None, Meta(description="The last date that they can pay for.")] = None
     reason: Annotated[str, Meta(max_length=MAX_REASON_CHARS, description="The holder sees it.")] = ""
 
 
@@ -183,7 +185,7 @@ async def grant(context: RequestContext, body: GrantBody) -> web.Response:
     example={"user_id": EXAMPLE_ID, "unit": "day", "amount": -1, "reason": "Came without a booking"},
 )
 async def correct(context: RequestContext, body: GrantBody) -> web.Response:
-    """It needs a `reason`. A negative `amount` is taken from the passes with that `expires_on`, or else earliest expiry first."""
+    """It needs a `reason`. A negative `amount` is taken from the passes with that `expires_on` and `valid_until`, or else earliest expiry first."""
     item = replace(_adjustment(context, body), kind="correct")
     if not item.lot.amount:
         raise ApiError("invalid-body", errors=[("/amount", "must not be 0")])
@@ -201,7 +203,7 @@ async def correct(context: RequestContext, body: GrantBody) -> web.Response:
     other_media_types=TABLE_TYPES,
 )
 async def balances(context: RequestContext, _: None) -> web.Response:
-    """For administrators and staff. A file has one row for each holder, unit and expiry, and can be imported."""
+    """For administrators and staff. A file has one row for each holder, unit and pair of dates, and can be imported."""
     state, holder = await _state_for_staff(context), _holder(context)
     now_ms, every = context.services.replica.now_ms(), state.passes.accounts
     if holder is None:
@@ -249,13 +251,18 @@ def _adjustment(context: RequestContext, body: GrantBody) -> Adjustment:
         amount = stored_amount(body.unit, body.amount)
     except ValueError as error:
         raise ApiError("invalid-body", errors=[("/amount", str(error))]) from None
-    expires_on = None if body.expires_on is None else parse_date(body.expires_on)
-    if body.expires_on is not None and expires_on is None:
-        raise ApiError("invalid-body", errors=[("/expires_on", "must be a date such as 2026-12-01")])
+    dates = _date(body.expires_on, "/expires_on"), _date(body.valid_until, "/valid_until")
     key = AccountKey(body.user_id or "", body.group_id or "", body.unit)
     return Adjustment(
-        "grant", key, lot_of(context.services.replica.state, amount, expires_on), body.reason.strip()
+        "grant", key, lot_of(context.services.replica.state, amount, *dates), body.reason.strip()
     )
+
+
+def _date(text: str | None, pointer: str) -> date | None:
+    day = None if text is None else parse_date(text)
+    if text is not None and day is None:
+        raise ApiError("invalid-body", errors=[(pointer, "must be a date such as 2026-12-01")])
+    return day
 
 
 async def _adjust(context: RequestContext, body: GrantBody, item: Adjustment) -> web.Response:
@@ -300,6 +307,7 @@ def _balance_rows(state: State, accounts: list[PassAccount], now_ms: int) -> Ite
                 view.unit,
                 lot.amount,
                 lot.expires_on or "",
+                lot.valid_until or "",
             )
 
 
@@ -308,5 +316,5 @@ def _ledger_row(state: State, line: LedgerLine) -> tuple[Any, ...]:
     login, by = (each.login if each else "" for each in (view.user, view.by))
     return (
         view.number, view.at.isoformat(timespec="seconds"), view.kind, login, line.key.group_id, view.unit, view.amount, view.balance,
-        view.expires_on or "", line.space_id, view.date or "", line.booking_id, by, line.reason,
+        view.expires_on or "", line.space_id, view.date or "", line.booking_id, by, line.reason, view.valid_until or "", line.cause,
     )  # fmt: skip

@@ -8,6 +8,7 @@ from itertools import islice
 
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.views.people import person_view
+from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.passes.model import UNITS, AccountKey, LedgerLine, PassAccount, in_units
 from deskraft.statemachine.limits import MAX_LEDGER_LINES_PER_HOLDER
 from deskraft.statemachine.state import State
@@ -22,7 +23,7 @@ def balance_view(state: State, account: PassAccount, now_ms: int) -> BalanceView
     left = sum(lot.amount for lot in lots)
     totals = left, account.granted, account.corrected, account.spent, account.expired + account.balance - left
     balance, granted, corrected, spent, expired = (in_units(key.unit, each) for each in totals)
-    parts = [LotView(in_units(key.unit, lot.amount), _date(lot.expires_on)) for lot in lots]
+    parts = [LotView(in_units(key.unit, lot.amount), *map(_date, lot.terms)) for lot in lots]
     user, group = _person(state, key.user_id), _group(state, key.group_id)
     return BalanceView(user, group, key.unit, balance, granted, corrected, spent, expired, parts)
 
@@ -37,14 +38,16 @@ def line_view(state: State, line: LedgerLine) -> LedgerLineView:
         unit=key.unit,
         amount=in_units(key.unit, line.amount),
         balance=in_units(key.unit, line.balance),
-        user=_person(state, key.user_id or line.user_id),
-        group=_group(state, key.group_id),
+        user=_person(state, line.user_id or key.user_id),
+        group=None if key.user_id == ERASED else _group(state, key.group_id),
         expires_on=_date(line.expires_on),
         booking_id=line.booking_id or None,
         space_id=line.space_id or None,
         date=_date(line.day),
         by=_person(state, line.by_user_id),
         reason=line.reason or None,
+        valid_until=_date(line.valid_until),
+        cause=line.cause or None,
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from deskraft.statemachine.booking.bookings.model import LIVE
-from deskraft.statemachine.booking.passes.model import AccountKey, Paid
+from deskraft.statemachine.booking.passes.model import AccountKey, Paid, Payment
 from deskraft.statemachine.state import State
 
 
@@ -18,18 +18,21 @@ def violations(state: State) -> list[str]:
         booking = state.bookings.by_id.get(booking_id)
         if booking is None or (
             booking.status not in (*LIVE, "released")
+            and not payment.forfeited
             and all(due.start_cell * 300_000 > booking.cancelled_at_ms for due in payment.dues)
         ):
             found.append(f"passes are held for {booking_id}, which is no booking or was cancelled in time")
-        dues = *payment.dues, *payment.approved_dues
-        minutes = max((5 * (due.end_cell - due.start_cell) for due in dues if not due.day), default=0)
-        if {due.day for due in dues if due.day} != {paid.day for paid in payment.paid if paid.day} or (
-            minutes != sum(paid.lot.amount for paid in payment.paid if not paid.day)
-        ):
+        if not _is_paid(payment):
             found.append(f"{booking_id} has not paid what it owes")
+        if any(0 < paid.lot.valid_until < paid.day for paid in payment.paid):
+            found.append(f"{booking_id} has paid with a pass that is not valid on that date")
         for paid in payment.paid:
-            is_first = not paid.day or (payment.user_id, paid.space_id, paid.day) not in days
-            days[payment.user_id, paid.space_id, paid.day] = paid
+            is_first = paid.key.unit != "day" or (payment.user_id, paid.space_id, paid.day) not in days
+            if (
+                paid.key.unit == "day"
+                and days.setdefault((payment.user_id, paid.space_id, paid.day), paid) != paid
+            ):
+                found.append(f"{booking_id} pays again for a desk day")
             account = passes.accounts.get(paid.key)
             if is_first and account is not None and account.number == paid.account_number:
                 held[paid.key] += paid.lot.amount
@@ -44,3 +47,25 @@ def violations(state: State) -> list[str]:
         if account.spent < held[key] or (has_all and account.spent != held[key]):
             found.append(f"{key} has spent {account.spent}, and bookings hold {held[key]}")
     return found
+
+
+def _is_paid(payment: Payment) -> bool:
+    """Every desk date once, and a room's minutes. A pending change holds enough for either place, and no more than for both."""
+    places = payment.dues, payment.approved_dues
+    days = {(due.space_id, due.day) for dues in places for due in dues if due.unit == "day"}
+    minutes = [
+        5
+        * len(
+            {
+                (due.space_id, cell)
+                for due in dues
+                if due.unit != "day"
+                for cell in range(due.start_cell, due.end_cell)
+            }
+        )
+        for dues in places
+    ]
+    is_limited = any(paid.lot.valid_until for paid in payment.paid)
+    paid_days = sorted((paid.space_id, paid.day) for paid in payment.paid if paid.key.unit == "day")
+    paid_minutes = sum(paid.lot.amount for paid in payment.paid if paid.key.unit != "day")
+    return paid_days == sorted(days) and max(minutes) <= paid_minutes <= (sum if is_limited else max)(minutes)

@@ -56,9 +56,9 @@ SHARES = (
     ),
     Share(
         "MAX_LEDGER_LINES MAX_LEDGER_LINES_PER_HOLDER",
-        "Beyond `LEDGER_LINES_SHARE`, a user replaces their own lines",
+        "A user's refunds are netted against their charges before any line is deleted",
         "Kept, as a record",
-        _OWN_TESTS + "test_ledger_lines_of_one_account_push_out_only_its_own",
+        _OWN_TESTS + "test_ledger_lines_of_one_account_push_out_nothing",
     ),
     Share(
         "MAX_DEAD_LETTERS",

@@ -18,6 +18,7 @@ from deskraft.statemachine.accounts.groups.model import (
     RemoveGroup,
 )
 from deskraft.statemachine.accounts.users import rules as users_rules
+from deskraft.statemachine.booking.passes.retention import close_accounts
 from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.limits import (
     MAX_GROUP_CHANGES,
@@ -62,7 +63,7 @@ def remove_group(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("group-in-use")
     if tables.passes.has_balance(context.now_ms, group_id=command.group_id):
         return context.refuse("group-has-passes")
-    context.work += tables.passes.purge(group_id=command.group_id)
+    close_accounts(tables, context, group_id=command.group_id)
     for user_id in tuple(tables.accounts.members.get(command.group_id, ())):
         _leave(tables, context, user_id, command.group_id)
     tables.accounts.drop_group(command.group_id)

@@ -56,6 +56,7 @@ from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.passes.retention import close_accounts
 from deskraft.statemachine.booking.policies import DECISION_VERSION
 from deskraft.statemachine.booking.rooms.notices import erase_attendee
 from deskraft.statemachine.booking.waitlist.rules import purge_user, serve_again
@@ -391,7 +392,7 @@ def erase(
     tables.idempotency.purge(scopes)
     erase_archived(tables, user.id)
     tables.bookings.purge_series(user.id)
-    context.work += tables.passes.purge(user_id=user.id)
+    close_accounts(tables, context, user_id=user.id)
     purge_user(tables, context, user.id)
     assignments.purge_holder(tables, context, user.id)
     tables.erase_from_events(context, user.id)

@@ -6,7 +6,7 @@ bitmap, and a limited number of its neighbours at the same time.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 from itertools import islice
 
@@ -61,9 +61,10 @@ def find_alternatives(
     now_ms: int,
     may: Callable[[str, int], bool] = lambda _seat_id, _start_cell: True,
     tried: int = MAX_ALTERNATIVES_SAME_SEAT,
+    ranked: Callable[[Iterable[str]], Iterable[str]] = iter,
 ) -> tuple[Alternative, ...]:
     """Free places for the same number of slots: the nearest times on the seat, then other seats at the time. None but those that one
-    `may` book, given a seat and the cell at which it begins; it is asked about `tried` times at most.
+    `may` book, given a seat and the cell at which it begins; it is asked about `tried` times at most. `ranked` orders the other seats.
     """
     space_id = command.space_id
     start = command.start_cell
@@ -85,7 +86,7 @@ def find_alternatives(
         )
     ]
     free = occupancy.free_neighbours(space_id, command.seat_id, start, start + length)
-    others = (seat_id for seat_id in free if may(seat_id, start))
+    others = (seat_id for seat_id in ranked(free) if may(seat_id, start))
     found += [
         Alternative(space_id, seat_id, start, start + length)
         for seat_id in islice(others, MAX_ALTERNATIVES_OTHER_SEATS)

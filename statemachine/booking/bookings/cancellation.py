@@ -48,11 +48,20 @@ def not_found_code(tables: Tables, booking_id: str) -> Code:
 
 
 def cancel_and_free(
-    tables: Tables, context: ApplyContext, before: Booking, by_user_id: str, reason: str
+    tables: Tables,
+    context: ApplyContext,
+    before: Booking,
+    by_user_id: str,
+    reason: str,
+    *,
+    revoked: bool = False,
 ) -> Booking:
-    """Cancel a live booking and free its cells. For a guest, the reason is stored only in the history, which is erased with the guest."""
+    """Cancel a live booking and free its cells. `revoked`: a change of the space takes it away.
+
+    For a guest, the reason is stored only in the history, which is erased with the guest.
+    """
     freed = vacate_approved(tables, before)
-    booking = _end(tables, context, before, "cancelled", by_user_id, reason)
+    booking = _end(tables, context, before, "cancelled", by_user_id, reason, revoked=revoked)
     if before.user_id == GUEST:
         reason = ""
     context.record(BookingCancelled(booking, by_user_id, context.now_ms, reason, freed))
@@ -96,6 +105,8 @@ def _end(
     status: Literal["cancelled", "released", "declined"],
     by_user_id: str,
     reason: str,
+    *,
+    revoked: bool = False,
 ) -> Booking:
     days = tables.occupancy.seat(before.space_id, before.seat_id)
     assert days is not None, "a booking's seat does not go away"
@@ -112,7 +123,7 @@ def _end(
         context.revision,
     )
     if booking.id in tables.passes.payments:
-        charge_ended(tables, context, before, booking)
+        charge_ended(tables, context, by_user_id, before, booking, revoked=revoked)
     tables.bookings.end(booking)
     context.verdicts.pop(booking.user_id, None)
     tables.occupancy.release(days, before.start_cell, before.end_cell)

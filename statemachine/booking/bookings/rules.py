@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import decision, policies
+from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.bookings.cancellation import booking_for, cancel_and_free, not_found_code
 from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, CancelBooking
 from deskraft.statemachine.booking.bookings.placement import (
@@ -11,6 +11,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     confirm,
     conflict_reason,
 )
+from deskraft.statemachine.booking.cutoff import check_cancel_policy
 from deskraft.statemachine.booking.offers import alternatives_to
 from deskraft.statemachine.limits import MAX_REASON_CHARS
 from deskraft.statemachine.outcomes import Outcome
@@ -65,7 +66,7 @@ def cancel_booking(
         return context.refuse("booking-completed")
     if before.status not in LIVE:
         return context.refuse("booking-cancelled")
-    violation = policies.check_cancel_policy(tables, context, user_id, before)
+    violation = check_cancel_policy(tables, context, user_id, before)
     if violation is not None:
         return context.refuse(violation[0], details=violation[1])
     position = len(context.events)

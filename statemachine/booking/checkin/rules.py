@@ -10,16 +10,22 @@ entry. Earlier bookings keep the rules they were made under; clearing the grace 
 from __future__ import annotations
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.booking import deadlines
-from deskraft.statemachine.booking.approval.held_places import may_check_in
+from deskraft.statemachine.booking import deadlines, lost_time
+from deskraft.statemachine.booking.approval.held_places import approved_booking, may_check_in
 from deskraft.statemachine.booking.bookings import history
-from deskraft.statemachine.booking.bookings.cancellation import booking_for, not_found_code, release
+from deskraft.statemachine.booking.bookings.cancellation import (
+    booking_for,
+    cancel_and_free,
+    not_found_code,
+    release,
+)
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.checkin.model import (
     BookingCheckedIn,
     CheckIn,
     CheckInRule,
     CheckInSet,
+    PendingCheckIn,
     SetCheckIn,
 )
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
@@ -102,8 +108,30 @@ def release_no_show(tables: Tables, context: ApplyContext, booking_id: str) -> N
     """Release a booking whose grace period has ended without a check-in, unless it ended during an outage."""
     if deadlines.restart_grace(tables, booking_id):
         return
-    tables.check_ins.drop_expected(booking_id)
     booking = tables.bookings.by_id[booking_id]
-    rule = tables.check_ins.rules.get(booking.space_id)
-    if rule is not None and rule.grace_minutes and booking.end_cell * CELL_MS > context.now_ms:
+    rule, approved = (
+        tables.check_ins.rules.get(booking.space_id),
+        approved_booking(tables, booking) or booking,
+    )
+    if rule is None or not rule.grace_minutes or booking.end_cell * CELL_MS <= context.now_ms:
+        tables.check_ins.drop_expected(booking_id)
+    elif (lost := lost_time.lost_ranges(tables, approved)) or lost_time.is_disrupted(
+        tables, approved, context.now_ms
+    ):
+        _excuse(
+            tables, context, booking, lost[0][1] if lost and lost[0][0] == approved.start_cell else 0, rule
+        )
+    else:
         release(tables, context, booking)
+
+
+def _excuse(
+    tables: Tables, context: ApplyContext, booking: Booking, usable_from: int, rule: CheckInRule
+) -> None:
+    """The user of a disrupted booking is no no-show. The grace period runs from its first usable cell; after that it is cancelled."""
+    due_ms = usable_from * CELL_MS + rule.grace_minutes * 60_000
+    if due_ms <= context.now_ms or booking.end_cell <= usable_from:
+        cancel_and_free(tables, context, booking, "", "", revoked=True)
+    else:
+        tables.check_ins.put_expected(PendingCheckIn(booking.id, due_ms))
+        tables.changes.note(booking.user_id)

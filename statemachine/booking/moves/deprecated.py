@@ -19,6 +19,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     request_approval,
     validate_placement,
 )
+from deskraft.statemachine.booking.cutoff import check_cancel_policy
 from deskraft.statemachine.booking.deprecated import check_booking_policy, free_places
 from deskraft.statemachine.booking.moves.model import BookingMoved, MoveBooking, at_its_time
 from deskraft.statemachine.booking.waitlist.rules import offer, serve_again
@@ -61,9 +62,9 @@ def move_booking(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         fault = validate_placement(tables, context, want, new=False)
     if fault is not None:
         return context.refuse(fault)
-    violation = policies.check_cancel_policy(
-        tables, context, user_id, before, instead=want
-    ) or check_booking_policy(tables, context, user_id, want, leaving=before)
+    violation = check_cancel_policy(tables, context, user_id, before, instead=want) or check_booking_policy(
+        tables, context, user_id, want, leaving=before
+    )
     if violation is not None:
         return context.refuse(violation[0], details=violation[1])
     days = tables.occupancy.seat(before.space_id, before.seat_id)

@@ -28,8 +28,9 @@ from deskraft.statemachine.booking.bookings.model import (
     HistoryEntryKind,
 )
 from deskraft.statemachine.booking.bookings.placement import is_retired, notify_colleagues, request_approval
+from deskraft.statemachine.booking.lost_time import is_disrupted
 from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
-from deskraft.statemachine.booking.passes.charging import charge_change
+from deskraft.statemachine.booking.passes.charging import charge_change, note_affected
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces import pending as pending_changes
@@ -64,7 +65,7 @@ def relocate(
     kept = None if approved is None else place_of(approved)
     if tables.passes.accounts or tables.passes.payments:
         target = want or (place.end_cell if cause == "ended" else None)
-        charge_change(tables, context, before, target, waits=kept is not None)
+        charge_change(tables, context, by_user_id, before, target, waits=kept is not None)
     besides = held_besides(before, approved_place(tables, before))
     vacate(tables, (place_of(before), *besides))
     occupied = occupy(tables, (place, *held_besides(booking, kept)))
@@ -96,6 +97,8 @@ def relocate(
     position = context.record(event)
     if cause == "declined" and (closed or _is_unavailable(tables, place)):
         context.record(BookingAffected(booking, "", context.now_ms))
+    if booking.id in tables.passes.payments and is_disrupted(tables, booking, context.now_ms):
+        note_affected(tables, booking, context.now_ms)
     offer_places(tables, context, (place_of(before), *besides))
     serve_again(tables, context, before.user_id)
     return booking, position

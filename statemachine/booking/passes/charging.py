@@ -1,5 +1,6 @@
 """Where bookings meet passes. `decision.py` asks a `Payer` first; then each of the four things that happen to a booking settles it in the
 same log entry: it begins (`placement.confirm`), changes (`relocation.relocate`), is approved, or ends (`cancellation._end`).
+`bills.py` says what it then owes, and `settlement.py` moves the passes.
 
 A request pays when it is made. A pending change pays for the dates of both its places, or for the longer time of a room, so that neither
 answer needs another pass.
@@ -9,15 +10,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from deskraft.statemachine.booking import policies
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking import cutoff, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
-from deskraft.statemachine.booking.bookings.usage import used_cells
-from deskraft.statemachine.booking.passes import prices
-from deskraft.statemachine.booking.passes.prices import Dues, Tariff
+from deskraft.statemachine.booking.passes import bills, deprecated, prices
+from deskraft.statemachine.booking.passes.dues import Dues
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION, Cause, Payment
+from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.policies import LimitViolation
-from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Limit
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -77,17 +81,18 @@ class Payer:
         tables, user_id, leaving, was = self._tables, self._user_id, self._leaving, self._want
         want = BookSeat(was.booking_id, was.space_id, seat_id, was.start_cell, was.slots, was.grid)
         self._context.work += TRIAL_WORK * (1 + len(self._pending_items))
-        for each in self._pending_items:
-            trial.charge_dues("", user_id, _price(tables, user_id, each))
+        for item in self._pending_items:
+            _pay(trial, "", user_id, _price(tables, user_id, item))
         if leaving is None:
-            return trial.charge_dues("", user_id, prices.price(self.tariff.unit_of(seat_id), want))
-        dues = prices.price_of_change(tables, self.tariff, leaving, want, self._context.now_ms)
-        waits = policies.approval_due_ms(
-            tables, self._actor_id, user_id, want, approved_booking(tables, leaving)
-        )
-        return trial.charge_dues(
-            leaving.id, user_id, dues, prices.approved_dues(tables, leaving) if waits else ()
-        )
+            return _pay(trial, "", user_id, prices.price(tables, self.tariff.unit_of(seat_id), want))
+        approved = approved_booking(tables, leaving)
+        waits = bool(policies.approval_due_ms(tables, self._actor_id, user_id, want, approved))
+        if tables.version < CHARGING_VERSION:
+            dues = deprecated.price_of_change(tables, self.tariff, leaving, want, self._context.now_ms)
+            fallback = prices.approved_dues(tables, leaving) if waits else ()
+            return deprecated.charge_dues(trial, leaving.id, user_id, dues, fallback)
+        bill = bills.after_change(tables, self._context, self._actor_id, leaving, want, waits=waits)
+        return settle(trial, *bill)
 
 
 def payer_for(
@@ -111,58 +116,82 @@ def shortfall_violation(shortfall: Shortfall | None) -> LimitViolation | None:
 
 
 def _price(tables: Tables, user_id: str, want: BookSeat) -> Dues:
-    return prices.price(Tariff(tables, user_id, want.space_id).unit_of(want.seat_id), want)
+    return prices.price(tables, Tariff(tables, user_id, want.space_id).unit_of(want.seat_id), want)
 
 
-def _charge_dues(
-    tables: Tables, context: ApplyContext, booking: Booking, dues: Dues, approved: Dues = ()
-) -> None:
-    payment = tables.passes.payments.get(booking.id)
-    if dues or payment is not None:
+def _pay(transaction: Transaction, booking_id: str, user_id: str, dues: Dues) -> Shortfall | None:
+    if transaction.tables.version < CHARGING_VERSION:
+        return deprecated.charge_dues(transaction, booking_id, user_id, dues)
+    return settle(transaction, Payment(booking_id, user_id, dues, (), ()))
+
+
+def charge(tables: Tables, context: ApplyContext, payment: Payment, cause: Cause = "") -> None:
+    """Settle a bill that is known to be affordable."""
+    if payment.dues or payment.booking_id in tables.passes.payments:
         transaction = Transaction(tables, context)
-        user_id = (
-            booking.user_id if payment is None else payment.user_id
-        )  # an erasure anonymises the booking first
-        shortfall = transaction.charge_dues(booking.id, user_id, dues, approved)
+        shortfall = settle(transaction, payment, cause)
         assert shortfall is None, "`decide` has seen that it can be paid for"
         transaction.commit()
 
 
 def charge_new(tables: Tables, context: ApplyContext, booking: Booking, want: BookSeat) -> None:
     """A booking or request has been made."""
-    _charge_dues(tables, context, booking, _price(tables, booking.user_id, want))
+    dues = _price(tables, booking.user_id, want)
+    if tables.version < CHARGING_VERSION:
+        deprecated.charge_booking(tables, context, booking, dues)
+    else:
+        charge(tables, context, Payment(booking.id, booking.user_id, dues, (), ()))
 
 
 def charge_change(
-    tables: Tables, context: ApplyContext, before: Booking, want: BookSeat | int | None, *, waits: bool
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    before: Booking,
+    want: BookSeat | int | None,
+    *,
+    waits: bool,
 ) -> None:
     """A booking is about to change: to a wanted place, to an earlier end cell, or with None back to its approved place."""
-    approved = prices.approved_dues(tables, before)
-    if isinstance(want, BookSeat):
-        tariff = Tariff(tables, before.user_id, want.space_id)
-        dues = prices.price_of_change(tables, tariff, before, want, context.now_ms)
-    else:
-        payment = tables.passes.payments.get(before.id)
-        dues = approved if want is None or payment is None else prices.within(payment.dues, 0, want)
-    _charge_dues(tables, context, before, dues, approved if waits else ())
+    if tables.version < CHARGING_VERSION:
+        deprecated.charge_change(tables, context, before, want, waits=waits)
+    elif want is None:
+        charge(tables, context, *bills.after_answer(bills.payment_of(tables, before), approved=False))
+    elif before.id in tables.passes.payments or prices.is_required_somewhere(
+        tables, before.user_id, want.space_id if isinstance(want, BookSeat) else before.space_id
+    ):
+        charge(tables, context, *bills.after_change(tables, context, actor_id, before, want, waits=waits))
 
 
 def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> None:
     """A request has been approved, so it needs no place to fall back on."""
-    if (payment := tables.passes.payments.get(booking.id)) is not None:
-        _charge_dues(tables, context, booking, payment.dues)
+    if (payment := tables.passes.payments.get(booking.id)) is None:
+        return
+    if tables.version < CHARGING_VERSION:
+        deprecated.charge_booking(tables, context, booking, payment.dues)
+    else:
+        charge(tables, context, *bills.after_answer(payment, approved=True))
 
 
-def charge_ended(tables: Tables, context: ApplyContext, before: Booking, ended: Booking) -> None:
-    """A no-show pays for all that was approved, and a booking that is cancelled after some use through its running slot. The rest is
-    refunded.
-    """
-    kept = prices.approved_dues(tables, before)
-    if ended.status != "released":
-        approved = approved_booking(tables, before)
-        start_cell = before.start_cell if approved is None else approved.start_cell
-        slot_cells = tables.spaces.by_id[before.space_id].slot_cells
-        slots = -(-(context.now_ms - start_cell * CELL_MS) // (slot_cells * CELL_MS))
-        was_used = used_cells(ended) > 0 or start_cell != before.start_cell
-        kept = prices.within(kept, 0, start_cell + slots * slot_cells) if was_used else ()
-    _charge_dues(tables, context, before, kept)
+def charge_ended(
+    tables: Tables, context: ApplyContext, actor_id: str, before: Booking, ended: Booking, *, revoked: bool
+) -> None:
+    """A booking is cancelled, released or declined."""
+    if tables.version < CHARGING_VERSION:
+        deprecated.charge_ended(tables, context, before, ended)
+    else:
+        charge(tables, context, *bills.after_end(tables, context, before, ended, actor_id, revoked=revoked))
+
+
+def note_affected(tables: Tables, booking: Booking, at_ms: int) -> None:
+    """The office keeps a booking although it takes some of its time. What is still lost when the booking ends is refunded then."""
+    payment = tables.passes.payments.get(booking.id)
+    if payment is not None and not payment.affected_ms and tables.version >= CHARGING_VERSION:
+        tables.meter.charge(TRIAL_WORK)
+        tables.passes.put_payment(replace(payment, affected_ms=at_ms))
+
+
+def note_promoted(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """The waitlist has made a booking while its user was away. If that is too late to cancel it, it can be given back all the same."""
+    if tables.version >= CHARGING_VERSION and cutoff.is_late_promotion(tables, booking, context.now_ms):
+        tables.passes.put_payment(replace(bills.payment_of(tables, booking), unseen=True))

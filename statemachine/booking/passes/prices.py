@@ -1,27 +1,23 @@
 """What a place costs: a desk day for each local date that a desk booking touches, and a room's time by the minute.
 
 Passes are required by the policy of the booking's owner, or by the seat's zone. Guests and administrators book without them; a member
-pays whoever makes the booking. A change that gains nothing costs nothing, even for a booking from before passes were required.
+pays whoever makes the booking.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
-
-from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking import policies
-from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
-from deskraft.statemachine.booking.passes.model import Due, Unit
-from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.booking.passes.dues import Dues
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION, Due, Unit
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK
 from deskraft.statemachine.store.tables import Tables
-
-Dues = tuple[Due, ...]
 
 _FIRST_MONDAY = 4  # days after the epoch
 _CLOCK_CHANGE_CELLS = 12
@@ -48,6 +44,11 @@ class Tariff:
             self.everywhere = policy is not None and policy.passes_required
             self._zones = {each.zone for each in (rules.zones if rules else ()) if each.passes_required}
 
+    @property
+    def varies(self) -> bool:
+        """Whether only some zones cost passes."""
+        return bool(self._zones) and not self.everywhere
+
     def unit_of(self, seat_id: str) -> Unit | None:
         """The unit in which a seat is paid; None: it is free of charge."""
         if not (self.everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
@@ -55,23 +56,33 @@ class Tariff:
         return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else "day"
 
 
-def price(unit: Unit | None, want: BookSeat) -> Dues:
+def cheapest_first(tables: Tables, user_id: str, space_id: str, seat_ids: Iterable[str]) -> Iterator[str]:
+    """The seats that cost a user nothing, then the others, both in their order."""
+    tariff = Tariff(tables, user_id, space_id) if tables.version >= CHARGING_VERSION else None
+    if tariff is None or not tariff.varies:
+        yield from seat_ids
+        return
+    paid = []
+    for seat_id in seat_ids:
+        tables.meter.charge(4)
+        if tariff.unit_of(seat_id) is None:
+            yield seat_id
+        else:
+            paid.append(seat_id)
+    yield from paid
+
+
+def price(tables: Tables, unit: Unit | None, want: BookSeat) -> Dues:
     """The dues of a new booking."""
     start, end = policies.range_of(want)
-    if unit == "day":
-        return tuple(Due(unit, want.space_id, *chunk) for chunk in _dates(want.grid, start, end))
-    return () if unit is None else (Due(unit, want.space_id, 0, start, end),)
+    if unit == "room_hour" and tables.version < CHARGING_VERSION:
+        return (Due(unit, want.space_id, 0, start, end),)
+    return () if unit is None else dated(unit, want, start, end)
 
 
-def price_of_change(tables: Tables, tariff: Tariff, before: Booking, want: BookSeat, now_ms: int) -> Dues:
-    """The dues of a booking once it has moved to a place. A running booking goes on paying for the time that it has had."""
-    unit, payment = tariff.unit_of(want.seat_id), tables.passes.payments.get(before.id)
-    dues = () if payment is None else payment.dues
-    for held, of_held in ((before, dues), (approved_booking(tables, before), approved_dues(tables, before))):
-        if held is not None and policies.covers(held, want) and tariff.unit_of(held.seat_id) == unit:
-            return within(of_held, *policies.range_of(want))
-    had = within(dues, 0, -(-now_ms // CELL_MS))
-    return tuple(dict.fromkeys((*price(unit, want), *had)))
+def dated(unit: Unit, want: BookSeat, start_cell: int, end_cell: int) -> Dues:
+    """A due for each local date of a range of cells near a wanted place."""
+    return tuple(Due(unit, want.space_id, *chunk) for chunk in _dates(want.grid, start_cell, end_cell))
 
 
 def approved_dues(tables: Tables, booking: Booking) -> Dues:
@@ -80,15 +91,6 @@ def approved_dues(tables: Tables, booking: Booking) -> Dues:
     if payment is None:
         return ()
     return payment.dues if booking.status == "confirmed" else payment.approved_dues
-
-
-def within(dues: Iterable[Due], start_cell: int, end_cell: int) -> Dues:
-    """The part of these dues that lies in a range of cells."""
-    return tuple(
-        replace(each, start_cell=first, end_cell=last)
-        for each in dues
-        if (first := max(each.start_cell, start_cell)) < (last := min(each.end_cell, end_cell))
-    )
 
 
 @lru_cache(maxsize=4096)  # pure, so members cannot diverge

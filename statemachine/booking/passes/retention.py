@@ -1,4 +1,4 @@
-"""A space's retention period reaches the ledger: old lines keep their amounts, but no longer say who sat where."""
+"""Erasure and retention periods reach the ledger: its lines keep their amounts, but no longer say who sat where."""
 
 from __future__ import annotations
 
@@ -6,9 +6,11 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION, UNITS, AccountKey
+from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.limits import LEDGER_SWEEP_STEP
 from deskraft.statemachine.record import CELL_MS
-from deskraft.statemachine.store.tables import Tables
+from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
 def purge_places(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
@@ -31,3 +33,17 @@ def purge_places(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
     if numbers.stop <= passes.count:
         passes.swept = numbers[-1]
     return not passes.swept
+
+
+def close_accounts(tables: Tables, context: ApplyContext, user_id: str = "", group_id: str = "") -> None:
+    """A user or a group is deleted: what they have left expires, and their lines become anonymous. Version 3 deletes the lines."""
+    if tables.version < CHARGING_VERSION:
+        context.work += tables.passes.purge(user_id, group_id, keep_lines=False)
+        return
+    transaction = Transaction(tables, context)
+    for unit in UNITS:
+        account = transaction.account(AccountKey(user_id, group_id, unit))
+        while account is not None and account.lots:
+            account = transaction.take(account, account.lots[0], "expired", cause="erased")
+    transaction.commit()
+    context.work += 4 * tables.passes.purge(user_id, group_id, keep_lines=True)

@@ -6,7 +6,10 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.passes import bills
+from deskraft.statemachine.booking.passes.charging import charge
 from deskraft.statemachine.booking.passes.model import (
+    LAST_DATE,
     NEVER_MS,
     AccountKey,
     Adjusted,
@@ -17,7 +20,7 @@ from deskraft.statemachine.booking.passes.model import (
     in_units,
 )
 from deskraft.statemachine.booking.passes.transaction import Transaction
-from deskraft.statemachine.booking.waitlist.rules import serve_holders
+from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_holders
 from deskraft.statemachine.limits import (
     MAX_IMPORTED,
     MAX_PASS_ACCOUNTS,
@@ -30,9 +33,7 @@ from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.store.timers import LOT_DUE
-
-_LAST_DATE = 3_652_059  # the ordinal of 9999-12-31
+from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE
 
 
 @rule(AdjustPasses, bulk=True)
@@ -87,9 +88,9 @@ def _is_valid(item: Adjustment) -> bool:
         bool(key.user_id) != bool(key.group_id)
         and abs(lot.amount) <= MAX_PASS_AMOUNT * (1 if key.unit == "day" else 60)
         and {"grant": lot.amount > 0, "correct": lot.amount != 0, "set": lot.amount >= 0}[item.kind]
-        and 0 <= lot.expires_on <= _LAST_DATE
+        and 0 <= min(lot.terms) <= max(lot.terms) <= LAST_DATE
         and 0 < lot.expires_ms <= NEVER_MS
-        and (lot.expires_on == 0) == (lot.expires_ms == NEVER_MS)
+        and any(lot.terms) == (lot.expires_ms < NEVER_MS)
         and (item.kind == "correct") <= len(item.reason) <= MAX_REASON_CHARS
     )
 
@@ -101,7 +102,7 @@ def adjust(
     if (fault := _check_holder(tables, item.key)) is not None:
         return fault
     account, lot = transaction.open(item.key), item.lot
-    same = next((each for each in account.lots if each.expires_on == lot.expires_on), None)
+    same = next((each for each in account.lots if each.terms == lot.terms), None)
     if item.kind == "set" and same is not None:
         lot = replace(lot, amount=lot.amount - same.amount)
     facts = {"by_user_id": actor_id, "reason": item.reason}
@@ -114,7 +115,7 @@ def adjust(
         transaction.add(account, lot, "corrected" if item.kind == "correct" else "granted", **facts)
     elif not lot.amount:
         return None
-    elif item.kind == "set" or lot.expires_on:
+    elif item.kind == "set" or any(lot.terms):
         if same is None or same.amount < -lot.amount:
             return "balance-too-low"
         transaction.add(account, lot, "corrected", **facts)
@@ -141,3 +142,11 @@ def expire(tables: Tables, context: ApplyContext, subject_id: str) -> None:
     transaction = Transaction(tables, context)
     transaction.account(tables.passes.account_of_timer(subject_id).key)
     transaction.commit()
+
+
+@timer_handler(REFUND_DUE)
+def refund_lost_time(tables: Tables, context: ApplyContext, booking_id: str) -> None:
+    """A booking that the office kept despite a closure or an outage is over: refund the time that it lost."""
+    payment, cause = bills.after_disruption(tables, tables.bookings.by_id[booking_id])
+    charge(tables, context, payment, cause)
+    serve_again(tables, context, payment.user_id)

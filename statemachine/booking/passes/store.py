@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
+from itertools import chain
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -12,21 +14,25 @@ from deskraft.statemachine.booking.passes.model import (
     NEVER_MS,
     UNITS,
     AccountKey,
+    Due,
     LedgerLine,
     Paid,
     PassAccount,
     Payment,
 )
-from deskraft.statemachine.limits import LEDGER_LINES_SHARE, MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
+from deskraft.statemachine.keys import days_of
+from deskraft.statemachine.limits import MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.authors import AuthorIndex
-from deskraft.statemachine.store.timers import LOT_DUE, Timers
+from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE, Timers
 
-DeskDay = tuple[str, str, int]  # a user, a space and a local date
+UserDay = tuple[str, str, int]  # a user, a space and a day
 Holder = tuple[str, str]  # a user's id or a group's; the other is empty
+_ALL: Holder = ("", "")
 
 
 class PassStore:
-    """An account keeps its totals, so the ledger can forget its oldest lines."""
+    """An account keeps its totals, so the ledger can drop its oldest lines."""
 
     def __init__(self, timers: Timers) -> None:
         self._timers = timers
@@ -36,9 +42,12 @@ class PassStore:
         self.count = 0  # of all lines that were ever written
         self.swept = 0  # the number up to which a walk of `retention.py` has come; 0: none is under way
         # Derived from here on.
-        self.paid_days: dict[DeskDay, dict[str, Paid]] = {}  # by booking
+        self.paid_days: dict[UserDay, dict[str, Paid]] = {}  # desk days, by local date and booking
+        self.room_days: dict[UserDay, dict[str, None]] = {}  # the bookings that pay for a room, by UTC day
+        self.payments_of: dict[str, dict[str, None]] = {}  # a user's bookings, in the order of `payments`
         # Numbers, oldest first. A user's include what they spent of their groups' passes; that is also listed under both ids.
         self.lines_of: dict[Holder, dict[int, None]] = {}
+        self.refunds_of: dict[Holder, dict[int, None]] = {}  # the same of the lines that reverse another
         self.authors: AuthorIndex[int] = AuthorIndex()  # lines by who granted or corrected
 
     def put_account(self, account: PassAccount) -> None:
@@ -61,43 +70,66 @@ class PassStore:
         return any(lot.expires_ms > now_ms for account in accounts for lot in account.lots)
 
     def put_payment(self, payment: Payment) -> None:
-        """Set the payment of a booking; one without dues is dropped."""
-        self.drop_payment(payment.booking_id)
-        if payment.dues or payment.approved_dues:
-            self.payments[payment.booking_id] = payment
-            for paid in payment.paid:
-                if paid.day:
-                    desk_day = payment.user_id, paid.space_id, paid.day
-                    self.paid_days.setdefault(desk_day, {})[payment.booking_id] = paid
+        """Set the payment of a booking; one that records nothing is dropped."""
+        booking_id, dues = payment.booking_id, payment.dues + payment.approved_dues
+        self.drop_payment(booking_id)
+        if not (dues or payment.unseen):
+            return
+        self.payments[booking_id] = payment
+        self.payments_of.setdefault(payment.user_id, {})[booking_id] = None
+        for desk_day, paid in _desk_days(payment):
+            self.paid_days.setdefault(desk_day, {})[booking_id] = paid
+        for room_day in _room_days(payment.user_id, payment.dues):
+            self.room_days.setdefault(room_day, {})[booking_id] = None
+        if payment.affected_ms and dues:
+            self._timers.set(REFUND_DUE + booking_id, max(due.end_cell for due in dues) * CELL_MS)
 
     def drop_payment(self, booking_id: str) -> None:
-        """Forget the payment of a booking, if it has one. Nothing is refunded."""
+        """Delete the payment of a booking, if it has one. Nothing is refunded."""
         if (payment := self.payments.pop(booking_id, None)) is None:
             return
-        for paid in payment.paid:
-            if paid.day:
-                desk_day = payment.user_id, paid.space_id, paid.day
-                del self.paid_days[desk_day][booking_id]
-                if not self.paid_days[desk_day]:
-                    del self.paid_days[desk_day]
+        _unlist(self.payments_of, payment.user_id, booking_id)
+        for desk_day, _ in _desk_days(payment):
+            _unlist(self.paid_days, desk_day, booking_id)
+        for room_day in _room_days(payment.user_id, payment.dues):
+            _unlist(self.room_days, room_day, booking_id)
+        if payment.affected_ms:
+            self._timers.cancel(REFUND_DUE + booking_id)
 
-    def add_line(self, line: LedgerLine, *, fair: bool = False) -> None:
-        """Append to the ledger, and forget the oldest lines beyond its limits. `fair`: a user beyond their share loses their own."""
+    def room_payments_near(self, user_id: str, dues: Iterable[Due]) -> list[str]:
+        """The user's bookings that have paid for room time in the spaces and on the UTC days of these dues."""
+        lists = (self.room_days.get(room_day, ()) for room_day in _room_days(user_id, dues))
+        return list(dict.fromkeys(chain.from_iterable(lists)))
+
+    def add_line(self, line: LedgerLine) -> None:
+        """Append to the ledger, and keep it within its limits."""
         self.ledger[line.number] = line
         self.count = max(self.count, line.number)
         self.authors.add(line.by_user_id, line.number)
         holders = _holders_of(line)
         for holder in holders:
             self.lines_of.setdefault(holder, {})[line.number] = None
-        own = self.lines_of[holders[-1]] if fair else {}
+        for holder in (*holders, _ALL) if line.reverses else ():
+            self.refunds_of.setdefault(holder, {})[line.number] = None
         for holder in holders:
-            if len(self.lines_of[holder]) > MAX_LEDGER_LINES_PER_HOLDER:
-                self._evict(self.lines_of[holder], own if holder[1] else {})
+            if len(self.lines_of.get(holder, ())) > MAX_LEDGER_LINES_PER_HOLDER:
+                self._evict(self.lines_of[holder], (holders[-1], holder))
         if len(self.ledger) > MAX_LEDGER_LINES:
-            self._evict(self.ledger, own)
+            self._evict(self.ledger, (*holders[-1:], _ALL))
 
-    def _evict(self, full: Iterable[int], own: Collection[int]) -> None:
-        self._drop_line(next(iter(own if len(own) > LEDGER_LINES_SHARE else full)))
+    def _evict(self, full: Iterable[int], holders: Iterable[Holder]) -> None:
+        """Net the oldest refund of the first of these holders who has one against its charge, which changes no date's total.
+
+        So booking and cancelling push nothing out. Without a refund, the oldest line goes.
+        """
+        refunds = next(filter(None, map(self.refunds_of.get, holders)), None)
+        line = self.ledger[next(iter(refunds or full))]
+        self._drop_line(line.number)
+        if (charge := self.ledger.get(line.reverses)) is not None:
+            amount, balance = charge.amount + line.amount, charge.balance + line.amount
+            self.ledger[charge.number] = replace(charge, amount=amount, balance=balance)
+            if not amount:
+                self._drop_line(charge.number)
 
     def anonymise_author(self, number: int, user_id: str) -> int:
         """Remove from a line who wrote it, and their reason. Returns 1, the number of rows."""
@@ -106,27 +138,56 @@ class PassStore:
         return 1
 
     def _drop_line(self, number: int) -> None:
-        self.authors.discard(self.ledger[number].by_user_id, number)
-        for holder in _holders_of(self.ledger.pop(number)):
-            del self.lines_of[holder][number]
-            if not self.lines_of[holder]:
-                del self.lines_of[holder]
+        line = self.ledger.pop(number)
+        self._unlist_line(line, _holders_of(line))
+        if line.reverses:
+            _unlist(self.refunds_of, _ALL, number)
+        self.authors.discard(line.by_user_id, number)
 
-    def purge(self, user_id: str = "", group_id: str = "") -> int:
-        """Drop a holder's accounts and lines, and take a user out of their groups' lines. Returns the number of lines."""
+    def _unlist_line(self, line: LedgerLine, holders: Iterable[Holder]) -> None:
+        for holder in holders:
+            _unlist(self.lines_of, holder, line.number)
+            if line.reverses:
+                _unlist(self.refunds_of, holder, line.number)
+
+    def purge(self, user_id: str, group_id: str, *, keep_lines: bool) -> int:
+        """Drop a holder's accounts, anonymise or drop their lines, and take a user out of their groups' lines. Returns the number of lines."""
         for unit in UNITS:
             if self.accounts.pop(key := AccountKey(user_id, group_id, unit), None) is not None:
                 self._timers.cancel(_timer_of(key))
         numbers = tuple(self.lines_of.get((user_id, group_id), ()))
         for number in numbers:
-            line = self.ledger[number]
-            if user_id and line.key.group_id:
-                self.ledger[number] = replace(line, user_id="", booking_id="")
-                self.lines_of.pop((user_id, line.key.group_id), None)
-            else:
-                self._drop_line(number)
-        self.lines_of.pop((user_id, group_id), None)
+            before = line = self.ledger[number]
+            if user_id:
+                line = replace(line, user_id="", booking_id="")
+            if group_id or not line.key.group_id:
+                if not keep_lines:
+                    self._drop_line(number)
+                    continue
+                key = AccountKey(ERASED, group_id, line.key.unit)
+                line = replace(line, key=key, reason=line.reason if group_id else "")
+            self.ledger[number], remaining = line, _holders_of(line)
+            self._unlist_line(before, [holder for holder in _holders_of(before) if holder not in remaining])
         return len(numbers)
+
+
+def _unlist(index: dict[Any, dict[Any, Any]], key: object, entry: object) -> None:
+    del index[key][entry]
+    if not index[key]:
+        del index[key]
+
+
+def _desk_days(payment: Payment) -> list[tuple[UserDay, Paid]]:
+    return [
+        ((payment.user_id, paid.space_id, paid.day), paid) for paid in payment.paid if paid.key.unit == "day"
+    ]
+
+
+def _room_days(user_id: str, dues: Iterable[Due]) -> Iterable[UserDay]:
+    rooms = (due for due in dues if due.unit == "room_hour")
+    return {
+        (user_id, due.space_id, day): None for due in rooms for day in days_of(due.start_cell, due.end_cell)
+    }
 
 
 def _timer_of(key: AccountKey) -> str:
@@ -135,6 +196,8 @@ def _timer_of(key: AccountKey) -> str:
 
 def _holders_of(line: LedgerLine) -> list[Holder]:
     holder = line.key.user_id, line.key.group_id
+    if line.key.user_id == ERASED:
+        return [(line.user_id, "")] if line.user_id else []
     if line.key.group_id and line.user_id:
         return [holder, (line.user_id, ""), (line.user_id, line.key.group_id)]
     return [holder]

@@ -35,6 +35,7 @@ from deskraft.statemachine.booking.bookings.placement import (
     end_of,
     validate_placement,
 )
+from deskraft.statemachine.booking.cutoff import check_cancel_policy
 from deskraft.statemachine.booking.front_desk.model import WriteNote
 from deskraft.statemachine.booking.front_desk.rules import write_note
 from deskraft.statemachine.booking.moves import rules as moves
@@ -281,7 +282,7 @@ def _given_up(
     """Cancel the bookings that policy still allows to be cancelled; the outcome lists all of them."""
     results: list[ItemResult] = []
     for before in bookings:
-        violation = policies.check_cancel_policy(tables, context, user_id, before)
+        violation = check_cancel_policy(tables, context, user_id, before)
         if violation is not None:
             results.append(ItemResult(violation[0], before))
         else:

@@ -13,7 +13,8 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking import decision, policies
 from deskraft.statemachine.booking.bookings.model import BookingChange, BookSeat
 from deskraft.statemachine.booking.bookings.placement import claim, confirm, missing_place
-from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.charging import note_promoted, payer_for
+from deskraft.statemachine.booking.passes.prices import cheapest_first
 from deskraft.statemachine.booking.waitlist import requeue
 from deskraft.statemachine.booking.waitlist.model import Postponed, WaiterPromoted, WaitlistEntry
 from deskraft.statemachine.budget import BOUNDED_VERSION
@@ -36,7 +37,7 @@ def matching_seats(tables: Tables, waiter: WaitlistEntry) -> int:
 
 
 def give_any_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) -> bool:
-    """Book the first seat that the waiter would take and may have. Before BOUNDED_VERSION only the first MAX_SEATS_EXAMINED count."""
+    """Book the first cheapest seat that the waiter would take and may have. Before BOUNDED_VERSION only the first MAX_SEATS_EXAMINED count."""
     want = waiter.want
     context.work += ATTEMPT_WORK
     space = tables.spaces.by_id[want.space_id]
@@ -54,7 +55,7 @@ def give_any_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry) 
     seats = tables.occupancy.unbooked_seats(
         space.id, matching_seats(tables, waiter), most, want.start_cell, waiter.end_cell
     )
-    return give_seat(tables, context, waiter, seats)
+    return give_seat(tables, context, waiter, cheapest_first(tables, waiter.user_id, space.id, seats))
 
 
 def give_seat(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, seat_ids: Iterable[str]) -> bool:
@@ -148,6 +149,8 @@ def _book(tables: Tables, context: ApplyContext, waiter: WaitlistEntry, want: Bo
             booking.id, "promoted", context.now_ms, waiter.user_id, reason, *place, booking.revision
         )
     )
+    if waiter.index != context.index:  # else its user has just joined, and gets the booking as the response
+        note_promoted(tables, context, booking)
     promoted = WaitlistEntry(
         waiter.id, waiter.user_id, want, "promoted", waiter.created_at_ms, *waiter.place_in_line, context.revision, waiter.attributes,
         waiter.conditions, declined_seats=waiter.declined_seats,

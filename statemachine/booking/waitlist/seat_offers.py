@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from heapq import heappop, heappush
 
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION
 from deskraft.statemachine.booking.waitlist import rechecks
 from deskraft.statemachine.booking.waitlist.model import WaitlistEntry
 from deskraft.statemachine.booking.waitlist.promotion import ATTEMPT_WORK, give_seat, with_seat
@@ -28,6 +29,9 @@ class SeatOffers:
     """One round of offers in a space. Seats are known by their numbers in `seats`, and sets of them are bitmaps."""
 
     def __init__(self, tables: Tables, context: ApplyContext, space_id: str, seats: Sequence[Freed]) -> None:
+        if tables.version >= CHARGING_VERSION:  # seats that cost nothing are offered first
+            paid = {zone.zone for zone in tables.spaces.rules[space_id].zones if zone.passes_required}
+            seats = sorted(seats, key=lambda seat: seat[0].zone in paid)
         self._tables, self._context, self._space_id, self._seats = tables, context, space_id, seats
         self._index = SeatIndex(details for details, _ in seats)
         self._numbers = {details.seat_id: number for number, (details, _) in enumerate(seats)}

@@ -22,6 +22,7 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.history import placed_at_ms, placing_step
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingAffected
+from deskraft.statemachine.booking.passes.charging import note_affected
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -105,6 +106,7 @@ def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
                 if fate == "cancel":
                     _cancel(tables, context, change, booking)
                 elif fate == "keep":
+                    note_affected(tables, booking, change.at_ms)
                     context.record(BookingAffected(booking, change.reason, context.now_ms))
     tables.pending_changes.drop(revision)
 
@@ -182,7 +184,12 @@ def _fate(
 def _cancel(tables: Tables, context: ApplyContext, change: PendingChange, booking: Booking) -> None:
     actor = tables.accounts.users.get(change.by_user_id)
     cancel_and_free(
-        tables, context, booking, actor.id if actor and actor.login_key else ERASED, change.reason
+        tables,
+        context,
+        booking,
+        actor.id if actor and actor.login_key else ERASED,
+        change.reason,
+        revoked=True,
     )
 
 

@@ -31,6 +31,8 @@ from deskraft.statemachine.booking.approval.closures import mark_closed
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
+from deskraft.statemachine.booking.passes.charging import note_affected
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION
 from deskraft.statemachine.booking.policies import is_policy_valid
 from deskraft.statemachine.booking.rooms import limits as rooms
 from deskraft.statemachine.booking.waitlist.refit import (
@@ -93,6 +95,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     seat_name,
 )
 from deskraft.statemachine.spaces.spaces.seat_fields import are_fields_valid, are_values_valid, fitting
+from deskraft.statemachine.spaces.time_zones.rules import record_offsets
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.validation import is_id, is_text
 
@@ -157,6 +160,8 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     )
     tables.put_space(space)
     tables.spaces.put_rules(command.rules)
+    if command.offsets and tables.version >= CHARGING_VERSION and space.timezone not in tables.zone_data:
+        record_offsets(tables, context, space.timezone, command.offsets[1])
     if command.rules.keep_history_months:
         start_retention(tables)
     if command.rules.seat_fields != was.seat_fields:
@@ -426,9 +431,10 @@ def resolve_affected(
         if pending.cancel_if_due(tables, context, booking):
             continue
         if consent.then == "keep":
+            note_affected(tables, booking, context.now_ms)
             context.record(BookingAffected(booking, consent.reason, context.now_ms))
         else:
-            cancel_and_free(tables, context, booking, actor, consent.reason)
+            cancel_and_free(tables, context, booking, actor, consent.reason, revoked=True)
 
 
 def freed_by(tables: Tables, details: SeatDetails, *, listed: bool) -> Ranges:

@@ -1,7 +1,7 @@
 """Remembers the time zone data that bookings were made with.
 
 Bookings are stored as instants. When a country changes its clocks and the nodes get new time zone data, a booking made for 10:00 may show
-11:00. No rule reads these records: `deskraft cluster doctor` compares them with today's data to find such bookings.
+11:00. `deskraft cluster doctor` compares these records with today's data to find such bookings. `booking/lost_time.py` reads the latest.
 Fixed desks are stored as local dates, so they follow the new data.
 """
 
@@ -13,6 +13,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
 from deskraft.statemachine.spaces.spaces.closing import are_offsets_valid
+from deskraft.statemachine.spaces.spaces.model import Offsets
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData, ZoneData
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -25,11 +26,18 @@ def note_zone_data(tables: Tables, context: ApplyContext, _: Envelope, command: 
         return context.refuse("malformed")
     known = tables.zone_data.get(command.zone, ())
     if not known or known[-1].offsets != command.offsets:
-        history = (*known, ZoneData(command.zone, command.offsets, context.now_ms))[-MAX_ZONE_DATA_KEPT:]
-        others = {zone: each for zone, each in tables.zone_data.items() if zone in zones}
-        tables.zone_data = others | {command.zone: history}
+        record_offsets(tables, context, command.zone, command.offsets)
         there = [
             each for each in tables.assignments.zones if tables.spaces.by_id[each].timezone == command.zone
         ]
         assignments.follow_zone(tables, context, there, command.offsets)
     return Outcome("ok", context.index, len(context.events))
+
+
+def record_offsets(tables: Tables, context: ApplyContext, zone: str, offsets: Offsets) -> None:
+    """Make these the latest offsets of a space's time zone."""
+    history = (*tables.zone_data.get(zone, ()), ZoneData(zone, offsets, context.now_ms))[-MAX_ZONE_DATA_KEPT:]
+    in_use = {space.timezone for space in tables.spaces.by_id.values()}
+    tables.zone_data = {name: data for name, data in tables.zone_data.items() if name in in_use} | {
+        zone: history
+    }

@@ -106,13 +106,15 @@ def has_bookings(machine):
 
 class Machine(RuleBasedStateMachine):
     version = None  # of the rules; the newest by default
+    start, timezone = START, "Europe/Moscow"
     reached = None  # a Counter of how often each situation of interest occurred
     found = None  # a dict collects the first violation of each name, instead of raising it
 
     def __init__(self):
         super().__init__()
         self.model = Model(
-            minute_of(START), {name: Space(name, dict(SEATS[name]), [HOURS[name]] * 7) for name in SEATS}
+            minute_of(self.start),
+            {name: Space(name, dict(SEATS[name]), [HOURS[name]] * 7, self.timezone) for name in SEATS},
         )
         self.log = []
         self.cluster = Cluster(self.model.now, self.version)
@@ -131,7 +133,7 @@ class Machine(RuleBasedStateMachine):
         self.configure("POST", "groups", {"id": GROUP, "name": GROUP})
         for name, zones in SEATS.items():
             opens, closes = map(clock, HOURS[name])
-            body = {"id": name, "name": name, "timezone": "Europe/Moscow", "opens": opens, "closes": closes}
+            body = {"id": name, "name": name, "timezone": self.timezone, "opens": opens, "closes": closes}
             self.configure(
                 "POST", "spaces", body | {"slot_minutes": 60, "seats": [{"id": id_} for id_ in zones]}
             )
@@ -174,6 +176,8 @@ class Machine(RuleBasedStateMachine):
                 )
                 self.check_change(Change(old, new, cause if new.id in ids else Cause()))
                 self.model.bookings[new.id] = new
+                if new.checked_in or (old and new.id in ids and cause.action in ("move", "end")):
+                    self.model.unseen.discard(new.id)
         self.check_settled()
 
     def conclude(self, answer, cause, ids):

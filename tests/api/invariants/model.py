@@ -111,6 +111,17 @@ class Model:
     approved: dict[str, Place] = field(default_factory=dict)  # of bookings whose change awaits approval
     used: dict[str, int] = field(default_factory=dict)  # minutes, of bookings cancelled after their start
     visits: dict[str, Place] = field(default_factory=dict)  # of those, the ones that ran over 15 minutes
+    unseen: set[str] = field(default_factory=set)  # late promotions that their owners have not touched
+
+    def lost(self, place):
+        """The five-minute steps of a place that the office has taken away."""
+        space = self.spaces[place.space]
+        out = space.outages[place.seat].time if place.seat in space.outages else ()
+        is_retired = place.seat in space.retired_seats
+        return {step for step in place.time if is_retired or step in out or not space.is_open(step)}
+
+    def is_disrupted(self, place):
+        return any(step + 5 > self.now for step in self.lost(place))
 
     def is_room(self, place):
         return place.seat in self.spaces[place.space].rooms

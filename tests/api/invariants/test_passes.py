@@ -10,7 +10,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from deskraft.statemachine.booking.bookings import cancellation, placement
 from deskraft.statemachine.booking.moves import relocation
-from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes import refunds
 from scripts.tools.seeds import FIXED_SEED, seed_of_run
 from tests.api.invariants.features.passes import Passes
 from tests.api.invariants.features.room_hours import RoomHours
@@ -19,15 +19,28 @@ from tests.api.invariants.runs import search
 SITUATIONS = ("no-pass", "paid for a move", "passes of a cancelled booking", "passes of a released booking")
 
 
+class ClocksGoForward(Passes):
+    start, timezone = "2027-03-27T08:05:00+01:00", "Europe/Berlin"
+
+
+class ClocksGoBack(Passes):
+    start, timezone = "2027-10-30T08:05:00+02:00", "Europe/Berlin"
+
+
 def test_passes_add_up():
     reached = search(FIXED_SEED, batches=1, features=(Passes,))
     assert not [each for each in SITUATIONS if not reached[each]]
 
 
+def test_passes_add_up_when_the_clocks_change():
+    assert search(FIXED_SEED, batches=1, features=(ClocksGoForward,))["paid for a move"]
+
+
 @pytest.mark.nightly
 @pytest.mark.timeout(3600)
-def test_passes_add_up_in_many_sequences():
-    reached = search(seed_of_run(), batches=40, shrink=True, features=(Passes,))
+@pytest.mark.parametrize("feature", [Passes, ClocksGoForward, ClocksGoBack])
+def test_passes_add_up_in_many_sequences(feature):
+    reached = search(seed_of_run(), batches=20, shrink=True, features=(feature,))
     assert not [each for each in (*SITUATIONS, "passes expired") if reached[each] < 3]
 
 
@@ -37,7 +50,7 @@ def test_passes_add_up_in_many_sequences():
         (placement, "charge_new"),
         pytest.param(cancellation, "charge_ended", marks=pytest.mark.nightly),
         pytest.param(relocation, "charge_change", marks=pytest.mark.nightly),
-        pytest.param(Transaction, "_refund", marks=pytest.mark.nightly),
+        pytest.param(refunds, "refund", marks=pytest.mark.nightly),
     ],
 )
 def test_a_forgotten_step_is_found(monkeypatch, owner, name):

@@ -14,7 +14,7 @@ import click
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking.bookings import user_id_of
 from deskraft.client.private_files import write_private
-from deskraft.wire.passes import BalanceView, CostView, LedgerLineView
+from deskraft.wire.passes import BalanceView, CostView, LedgerLineView, LotView
 
 if TYPE_CHECKING:
     from rich.table import Table
@@ -37,7 +37,7 @@ def passes() -> None:
     \b
     Examples:
       deskraft passes show
-      deskraft passes grant 10 --user ann --expires 2027-03-31
+      deskraft passes grant 10 --user ann --valid-until 2027-03-31
       deskraft passes ledger --output ledger.xlsx
     """
 
@@ -96,6 +96,12 @@ def _adjustment(name: str, explanation: str) -> None:
     @click.option(
         "--expires", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help="The last day to spend them."
     )
+    @click.option(
+        "--valid-until",
+        type=click.DateTime(["%Y-%m-%d"]),
+        metavar="DATE",
+        help="The last date that they can pay for.",
+    )
     @click.option("--reason", required=name == "correct", help="For the ledger; the holder sees it.")
     @context.writing
     def adjust(
@@ -104,6 +110,7 @@ def _adjustment(name: str, explanation: str) -> None:
         group_id: str | None,
         unit: Any,
         expires: datetime | None,
+        valid_until: datetime | None,
         reason: str | None,
     ) -> None:
         if (login is None) == (group_id is None):
@@ -113,7 +120,12 @@ def _adjustment(name: str, explanation: str) -> None:
             send = client.passes.grant if name == "grant" else client.passes.correct
             holder = await _holder(client, login, group_id)
             return await send(
-                amount, unit, expires_on=expires.date() if expires else "", reason=reason or "", **holder
+                amount,
+                unit,
+                expires_on=expires.date() if expires else "",
+                valid_until=valid_until.date() if valid_until else "",
+                reason=reason or "",
+                **holder,
             )
 
         line = context.run(work, hints.advise)
@@ -182,10 +194,16 @@ def _whose(item: BalanceView | LedgerLineView) -> str:
     return ": ".join(filter(None, names))
 
 
+def _ending(lot: LotView) -> str:
+    expiry = f" after {lot.expires_on}" if lot.expires_on else ""
+    validity = f" for dates until {lot.valid_until}" if lot.valid_until else ""
+    return f"{lot.amount:g}{expiry}{validity}"
+
+
 def _balances(balances: Iterable[BalanceView]) -> Table:
     table = render.table("Holder", "Balance", "Expires")
     for each in balances:
-        expiring = ", ".join(f"{lot.amount:g} after {lot.expires_on}" for lot in each.lots if lot.expires_on)
+        expiring = ", ".join(_ending(lot) for lot in each.lots if lot.expires_on or lot.valid_until)
         table.add_row(_whose(each), _amount(each.balance, each.unit), expiring)
     return table
 
@@ -193,7 +211,9 @@ def _balances(balances: Iterable[BalanceView]) -> Table:
 def _ledger(lines: Iterable[LedgerLineView]) -> Table:
     table = render.table("When", "Whose", "What", "Change", "Left", "For")
     for each in lines:
-        purpose = each.reason or " ".join(filter(None, (each.space_id, each.date)))
+        purpose = each.reason or " ".join(
+            filter(None, (each.space_id, each.date, each.cause and f"({each.cause})"))
+        )
         left = _amount(each.balance, each.unit)
         table.add_row(render.utc(each.at), _whose(each), each.kind, f"{each.amount:+g}", left, purpose)
     return table

@@ -31,7 +31,7 @@ class Approval(Machine):
         old, new, approved = change.old, change.new, self.model.approved
         if change.places:
             self._check_status(change)
-        elif old.status == "requested" and new.status not in ("requested", "released"):
+        elif old.status == "requested" and new.status not in ("requested", "released", "cancelled"):
             self._check_decision(change)
         if new.status != "requested":
             approved.pop(new.id, None)

@@ -135,7 +135,7 @@ class Assignments(Machine):
             }
             self.require(set(listed) == in_the_way, Invariant.MANUAL, "assign-lists-others", listed)
             self.fixed[answer.body["id"]] = desk
-        self.observe(Cause("cancel", STAFF), listed if if_affected == "cancel" else [])
+        self.observe(Cause("revoke", STAFF), listed if if_affected == "cancel" else [])
 
     def change_days(self, name, action, day):
         desk = self.fixed[name]

@@ -86,8 +86,9 @@ class Changes(Machine):
             self.made[change.new.id] = now
         if not change.became("cancelled"):
             return
-        self.require(change.cause.actor, Invariant.MANUAL, "cancelled-by-itself", change)
-        for code in manual.cutoff(self.model, change.cause.actor, old):
+        is_excused = not old.checked_in and self.model.lost(self.model.approved_place(old) or old.place)
+        self.require(change.cause.actor or is_excused, Invariant.MANUAL, "cancelled-by-itself", change)
+        for code in manual.cutoff(self.model, change.cause.actor, old) if change.cause.actor else ():
             self.require(False, Invariant.DIRECT, f"cancel-despite-{code}", change)
         if (minutes := now - max(old.place.start, self.made[old.id])) > 0:
             self.reach("cancelled after use")

@@ -86,6 +86,8 @@ class CheckIn(Machine):
     def _check_release(self, change, deadlines):
         self.reach("released")
         self.require(not change.old.checked_in, Invariant.CHECK_IN, "released-after-check-in", change)
+        lost = self.model.lost(self.model.approved_place(change.old))
+        self.require(not lost, Invariant.CHECK_IN, "released-although-disrupted", change)
         first = min(deadlines, default=EXEMPT)
         is_due = self.model.spaces[change.old.place.space].grace and first.minute <= self.model.now
         self.require(
@@ -100,6 +102,8 @@ class CheckIn(Machine):
             if min(deadlines).minute <= now < booking.place.end:
                 if not self.model.spaces[booking.place.space].grace:
                     deadlines.append(EXEMPT)  # a grace period of 0 stops all releases
+                elif self.model.lost(self.model.approved_place(booking)):
+                    deadlines.append(EXEMPT)  # it runs from the first time that is not lost
                 self.require(now < max(deadlines).minute, Invariant.CHECK_IN, "no-show-stays", booking)
 
     def after_outage(self):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import date, timedelta
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, rule
@@ -11,8 +11,9 @@ from scripts.tools.model.passes import violations
 from tests.api.invariants import manual
 from tests.api.invariants.machine import Invariant, Machine, members, spaces
 from tests.api.invariants.manual import Wish
-from tests.api.invariants.model import GROUP, MEMBERS, STAFF
+from tests.api.invariants.model import GROUP, MEMBERS, STAFF, is_staff
 
+STAFF_UNDO = 60  # minutes
 holders = st.one_of(members, st.just(GROUP))
 
 
@@ -25,6 +26,10 @@ class Passes(Machine):
     def prepare(self):
         self.owed = {}  # by booking: the (date, minute) steps that it pays for
         self.fallback = {}  # the same of the approved place of a pending change
+        self.forfeited = {}  # the same of what it gave back too late
+        self.disrupted = {}  # by booking: when it was first seen to have lost time
+        self.expected = set()  # the bookings whose check-in is outstanding
+        self.made_by_staff, self.settled = set(), set()
         self.given = 0
         self.is_checking = False
         super().prepare()
@@ -37,23 +42,55 @@ class Passes(Machine):
         return (self.owed if booking.status == "confirmed" else self.fallback).get(booking.id, set())
 
     def _price(self, wish):
+        """A change costs what it adds, and refunds nothing that is past or inside the cutoff."""
         place, old, is_required = wish.place, wish.old, self._is_required(wish.owner, wish.place)
-        owed = self.owed[old.id] if old else set()
+        space = self.model.spaces[place.space]
+        added = {(space.date_of(minute), minute) for minute in place.time} if is_required else set()
+        if old is None:
+            return added
+        kept = set()
         for held, steps in (
-            ((old.place, owed), (self.model.approved_place(old), self._approved(old))) if old else ()
+            (old.place, self.owed[old.id]),
+            (self.model.approved_place(old), self._approved(old)),
         ):
-            if held and held.covers(place) and self._is_required(wish.owner, held) == is_required:
-                return _within(steps, place.start, place.end)
-        dates = self.model.spaces[place.space].date_of
-        steps = {(dates(each), each) for each in place.time} if is_required else set()
-        return steps | _within(owed, 0, self.model.now)
+            if held and self._is_required(wish.owner, held) == is_required:
+                kept |= _within(steps, place.start, place.end)
+                free = {space.date_of(minute) for minute in held.time - {minute for _, minute in steps}}
+                added = {
+                    (day, minute) for day, minute in added if minute not in held.time and day not in free
+                }
+        if old.place.start <= self.model.now:
+            added = _within(added, self.model.now - (self.model.now - place.start) % space.slot, place.end)
+        binding = self._binding(wish.actor, old)
+        paid = {minute for _, minute in binding}
+        steps = binding | {(day, minute) for day, minute in kept | added if minute not in paid}
+        self.wanted = {minute for _, minute in kept | added}
+        return steps if is_required else steps & (self._approved(old) or self.owed[old.id])
+
+    def _binding(self, actor, booking):
+        """What the actor cannot get back by changing a booking."""
+        place, until = self.model.approved_place(booking), self.model.now
+        if any(manual.cutoff(self.model, actor, booking)):
+            until += self.model.policy(booking.owner, place.space)["cancel_cutoff_minutes"]
+            until += (place.start - until) % self.model.spaces[place.space].slot
+            if self.model.now < place.start or booking.id in self.expected:
+                until = place.end
+        return _within(self._approved(booking), 0, until) | self.forfeited.get(booking.id, set())
+
+    def _forfeit(self, booking, wanted):
+        given_back = {
+            step for step in self.owed[booking.id] if step[1] >= self.model.now and step[1] not in wanted
+        }
+        self.reach("forfeited inside the cutoff", given_back)
+        if booking.status == "confirmed":
+            self.forfeited[booking.id] = self.forfeited.get(booking.id, set()) | given_back
 
     def _paid_days(self, without=None):
         return {
-            (booking.owner, booking.place.space, date)
+            (booking.owner, booking.place.space, day)
             for booking in self.model.bookings.values()
             if booking.id != without
-            for date, _ in self.owed.get(booking.id, set()) | self.fallback.get(booking.id, set())
+            for day, _ in self.owed.get(booking.id, set()) | self.fallback.get(booking.id, set())
         }
 
     def _balance(self, holder):
@@ -74,7 +111,7 @@ class Passes(Machine):
             if each.old and manual.approval_minutes(self.model, each):
                 steps |= self._approved(each.old)
             after = self._paid_days(each.old.id) if each.old else set(days)
-            after |= {(each.owner, each.place.space, date) for date, _ in steps}
+            after |= {(each.owner, each.place.space, day) for day, _ in steps}
             for _ in range(len(after) - len(days)):
                 payer = each.owner if left[each.owner] or each.owner not in self.model.group else GROUP
                 left[payer] -= 1
@@ -87,34 +124,77 @@ class Passes(Machine):
         return found if self.is_checking or self._can_pay(wish) else found | {"no-pass"}
 
     def check_change(self, change):
-        old, new = change.old, change.new
+        old, new, cause = change.old, change.new, change.cause
         approved = self._approved(old) if old else set()
+        if old and (cause.action == "revoke" or self.model.lost(self.model.approved_place(old) or old.place)):
+            self.disrupted.setdefault(new.id, self.model.now)
         if change.places:
             self.owed[new.id] = self._price(change.wish)
             self.fallback[new.id] = approved
             self.reach("paid for a move", old and self.owed[new.id])
-        elif change.cause.action == "end":
-            self.owed[new.id] = _within(self.owed[new.id], 0, new.place.end)
-        elif change.became("confirmed") and change.cause.action != "approve":
+            if old:
+                self._forfeit(new, self.wanted)
+            elif cause.actor not in ("", new.owner):
+                self.made_by_staff.add(new.id)
+        elif cause.action == "end":
+            binding = self._binding(cause.actor, old)
+            base = self.owed[new.id] if new.status == "requested" else approved
+            self.owed[new.id] = base & (_within(self.owed[new.id], 0, new.place.end) | binding)
+            self._forfeit(new, new.place.time)
+        elif change.became("confirmed") and cause.action != "approve":
             self.owed[new.id] = approved
         elif not new.live:
-            self.owed[new.id] = approved if new.status == "released" else self._used(old, approved)
+            self.owed[new.id] = self._used(change, approved) | self.forfeited.get(new.id, set())
             self.reach(f"passes of a {new.status} booking", approved)
+        if cause.action == "checkin" and cause.actor == new.owner:
+            self.made_by_staff.discard(new.id)
         if new.status != "requested":
             self.fallback.pop(new.id, None)
         self.is_checking = True
         super().check_change(change)
         self.is_checking = False
 
-    def _used(self, booking, approved):
-        """A cancelled booking pays through its running slot, unless it is undone within a minute."""
-        place = booking and self.model.approved_place(booking)
-        if not place or self.model.now - max(place.start, self.made[booking.id]) <= 1:
+    def _used(self, change, approved):
+        """A no-show pays in full, and a cancelled booking through its running slot. An unseen promotion and an undo are free."""
+        booking, now = change.old, self.model.now
+        place, is_unseen = self.model.approved_place(booking), booking.id in self.model.unseen
+        if change.new.status == "released":
+            return set() if is_unseen else approved
+        if not place or (is_unseen and now <= booking.place.start + 15):
             return set()
-        slot = self.model.spaces[place.space].slot
-        return _within(approved, 0, self.model.now + (place.start - self.model.now) % slot)
+        ran = now - max(place.start, self.made[booking.id])
+        is_undo = is_staff(change.cause.actor) and change.cause.action == "cancel" and ran <= STAFF_UNDO
+        if ran <= 1 or (is_undo and (not booking.checked_in or booking.id in self.made_by_staff)):
+            self.reach("undone by staff", ran > 1 and approved)
+            return set()
+        return _within(approved, 0, now + (place.start - now) % self.model.spaces[place.space].slot)
+
+    def _check_disrupted(self):
+        """A booking with lost time never pays more than without the loss, and nothing if it had lost all of it before its start."""
+        for booking in self.model.current():
+            if self.model.lost(booking.place):
+                self.disrupted.setdefault(booking.id, self.model.now)
+        for name, since in self.disrupted.items():
+            booking, payment = self.model.bookings[name], self.cluster.state.passes.payments.get(name)
+            if name not in self.cluster.state.bookings.by_id:  # archived
+                continue
+            paid = _steps(payment.dues if payment else ())
+            extra = {day for day, _ in paid} - {day for day, _ in self.owed[name]}
+            self.require(not extra, Invariant.PASSES, "pays-more-when-disrupted", booking)
+            if name not in self.settled and booking not in self.model.current():
+                self.settled.add(name)
+                is_gone = since < booking.place.start and self.model.lost(booking.place) == booking.place.time
+                if is_gone and not booking.checked_in and name not in self.forfeited:
+                    self.reach("lost time refunded")
+                    self.require(not paid, Invariant.PASSES, "pays-for-lost-time", booking)
+            self.owed[name] = paid
+            self.forfeited[name] = _steps(payment.forfeited if payment else ())
+            if not self.forfeited[name]:
+                del self.forfeited[name]
 
     def check_settled(self):
+        self._check_disrupted()
+        self.expected = set(self.cluster.state.check_ins.expected)
         accounts = self.cluster.state.passes.accounts.values()
         spent, days = sum(each.spent for each in accounts), self._paid_days()
         self.require(spent == len(days), Invariant.PASSES, "spent-differs", (spent, sorted(days)))
@@ -170,4 +250,10 @@ class Passes(Machine):
 
 
 def _within(steps, start, end):
-    return {(date, minute) for date, minute in steps if start <= minute < end}
+    return {(day, minute) for day, minute in steps if start <= minute < end}
+
+
+def _steps(dues):
+    return {
+        (date.fromordinal(due.day), 5 * cell) for due in dues for cell in range(due.start_cell, due.end_cell)
+    }

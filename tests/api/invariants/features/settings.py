@@ -72,7 +72,7 @@ class Settings(Machine):
         )
         if done:
             self.model.spaces[space_id] = replace(self.model.spaces[space_id], **changes)
-        self.observe(Cause("cancel", ADMIN), cancelled)
+        self.observe(Cause("revoke", ADMIN), cancelled)
 
     @initialize(
         office=policies,

@@ -24,6 +24,7 @@ from tests.api.invariants.manual import Wish
 from tests.api.invariants.model import GUEST, STAFF, Place
 
 MAX_DECLINES = 3
+PROMOTION_NOTICE = 60  # minutes
 
 
 @dataclass
@@ -46,6 +47,7 @@ class Waitlist(Machine):
     def prepare(self):
         super().prepare()
         self.waits = {}
+        self.is_joining = False
 
     def wait(self, actor, owner, place):
         rooms = self.model.spaces[place.space].rooms
@@ -62,7 +64,9 @@ class Waitlist(Machine):
                 f"join-{answer.code}",
                 place,
             )
+        self.is_joining = True  # who gets a seat in the response has seen it
         self.conclude(answer, Cause("wait", actor), ())
+        self.is_joining = False
 
     def has_fixed_desk(self, _owner, _place):
         return False
@@ -95,6 +99,12 @@ class Waitlist(Machine):
         super().check_change(change)
         new = change.new
         promoted = self._promoted_entry(new) if change.old is None and not change.cause.actor else None
+        if change.old is None and not change.cause.actor and not self.is_joining:
+            minutes = self.model.policy(new.owner, new.place.space, new.place.seat).get(
+                "cancel_cutoff_minutes", 0
+            )
+            if self.model.now > new.place.start - minutes - PROMOTION_NOTICE:
+                self.model.unseen.add(new.id)
         for name, wait in list(self.waits.items()):
             if name == promoted and new.status == "requested" and not wait.place.seat:
                 wait.request_id = new.id

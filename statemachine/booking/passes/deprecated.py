@@ -1,0 +1,172 @@
+"""How version 3 charges bookings. It is frozen, so that its logs replay unchanged; `bills.py` and `settlement.py` have today's rules."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking import policies
+from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.passes import prices
+from deskraft.statemachine.booking.passes.dues import Dues, within
+from deskraft.statemachine.booking.passes.model import Due, Paid, PassAccount, Payment, Unit
+from deskraft.statemachine.booking.passes.prices import Tariff
+from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def price_of_change(tables: Tables, tariff: Tariff, before: Booking, want: BookSeat, now_ms: int) -> Dues:
+    """The dues of a booking once it has moved to a place. A running booking goes on paying for the time that it has had."""
+    unit, payment = tariff.unit_of(want.seat_id), tables.passes.payments.get(before.id)
+    dues = () if payment is None else payment.dues
+    for held, of_held in (
+        (before, dues),
+        (approved_booking(tables, before), prices.approved_dues(tables, before)),
+    ):
+        if held is not None and policies.covers(held, want) and tariff.unit_of(held.seat_id) == unit:
+            return within(of_held, *policies.range_of(want))
+    had = within(dues, 0, -(-now_ms // CELL_MS))
+    return tuple(dict.fromkeys((*prices.price(tables, unit, want), *had)))
+
+
+def charge_booking(
+    tables: Tables, context: ApplyContext, booking: Booking, dues: Dues, approved: Dues = ()
+) -> None:
+    """Settle a booking with these dues."""
+    payment = tables.passes.payments.get(booking.id)
+    if dues or payment is not None:
+        transaction = Transaction(tables, context)
+        user_id = (
+            booking.user_id if payment is None else payment.user_id
+        )  # an erasure anonymises the booking first
+        shortfall = charge_dues(transaction, booking.id, user_id, dues, approved)
+        assert shortfall is None, "`decide` has seen that it can be paid for"
+        transaction.commit()
+
+
+def charge_change(
+    tables: Tables, context: ApplyContext, before: Booking, want: BookSeat | int | None, *, waits: bool
+) -> None:
+    """A booking is about to change: to a wanted place, to an earlier end cell, or with None back to its approved place."""
+    approved = prices.approved_dues(tables, before)
+    if isinstance(want, BookSeat):
+        tariff = Tariff(tables, before.user_id, want.space_id)
+        dues = price_of_change(tables, tariff, before, want, context.now_ms)
+    else:
+        payment = tables.passes.payments.get(before.id)
+        dues = approved if want is None or payment is None else within(payment.dues, 0, want)
+    charge_booking(tables, context, before, dues, approved if waits else ())
+
+
+def charge_ended(tables: Tables, context: ApplyContext, before: Booking, ended: Booking) -> None:
+    """A no-show pays for all that was approved, and a booking that is cancelled after some use through its running slot. The rest is
+    refunded.
+    """
+    kept = prices.approved_dues(tables, before)
+    if ended.status != "released":
+        approved = approved_booking(tables, before)
+        start_cell = before.start_cell if approved is None else approved.start_cell
+        slot_cells = tables.spaces.by_id[before.space_id].slot_cells
+        slots = -(-(context.now_ms - start_cell * CELL_MS) // (slot_cells * CELL_MS))
+        was_used = used_cells(ended) > 0 or start_cell != before.start_cell
+        kept = within(kept, 0, start_cell + slots * slot_cells) if was_used else ()
+    charge_booking(tables, context, before, kept)
+
+
+def charge_dues(
+    transaction: Transaction,
+    booking_id: str,
+    user_id: str,
+    dues: tuple[Due, ...],
+    approved_dues: tuple[Due, ...] = (),
+) -> Shortfall | None:
+    """Charge or refund the difference between what a booking has paid and these dues. With a shortfall, nothing is charged.
+
+    A desk day that the booking gives up pays for one that it gains, even if its pass has expired since.
+    """
+    before = transaction.tables.passes.payments.get(booking_id)
+    held = () if before is None else before.paid
+    every = (*dues, *approved_dues)
+    days = dict.fromkeys((each.space_id, each.day) for each in every if each.unit == "day")
+    paid = [each for each in held if (each.space_id, each.day) in days]
+    spare = [
+        each
+        for each in held
+        if each.day and each not in paid and len(_sharing(transaction, user_id, each.space_id, each.day)) == 1
+    ]
+    unpaid = []
+    for space_id, day in days:
+        if any((each.space_id, each.day) == (space_id, day) for each in paid):
+            continue
+        shared = next(iter(_sharing(transaction, user_id, space_id, day).values()), None)
+        if (shared := shared or transaction.new_days.get((user_id, space_id, day))) is not None:
+            paid.append(shared)
+        elif spare:
+            paid.append(replace(spare.pop(0), space_id=space_id, day=day))
+        else:
+            unpaid.append((space_id, day))
+    hours = [each for each in held if not each.day]
+    rooms = [each for each in every if each.unit == "room_hour"]
+    minutes = max((each.end_cell - each.start_cell for each in rooms), default=0) * CELL_MINUTES
+    more = minutes - sum(each.lot.amount for each in hours)
+    needs: dict[Unit, int] = {"day": len(unpaid), "room_hour": more}
+    usable = {unit: transaction.usable(user_id, unit) for unit, needed in needs.items() if needed > 0}
+    for unit, accounts in usable.items():
+        if (available := sum(each.balance for each in accounts)) < needs[unit]:
+            return Shortfall(unit, needs[unit], available)
+    # During an erasure the ledger must not name the user again.
+    named = transaction.tables.accounts.users[user_id].login_key
+    facts = {"user_id": user_id, "booking_id": booking_id} if named else {}
+    for space_id, day in unpaid:
+        paid += _spend(transaction, usable["day"], 1, space_id, day, facts)
+        transaction.new_days[user_id, space_id, day] = paid[-1]
+    if more > 0:
+        hours += _spend(transaction, usable["room_hour"], more, rooms[0].space_id, 0, facts)
+    spare += _split_off(hours, -more)
+    for each in spare:
+        _refund(transaction, each, facts)
+    transaction.payments[booking_id] = Payment(booking_id, user_id, dues, approved_dues, (*paid, *hours))
+    return None
+
+
+def _sharing(transaction: Transaction, user_id: str, space_id: str, day: int) -> dict[str, Paid]:
+    return transaction.tables.passes.paid_days.get((user_id, space_id, day), {})
+
+
+def _spend(
+    transaction: Transaction,
+    accounts: list[PassAccount],
+    amount: int,
+    space_id: str,
+    day: int,
+    facts: dict[str, str],
+) -> Iterator[Paid]:
+    """Earliest expiry first; of equals, the user's own. `accounts` is kept up to date."""
+    while amount:
+        _, at = min((each.lots[0].expires_ms, at) for at, each in enumerate(accounts) if each.lots)
+        account = accounts[at]
+        lot = replace(account.lots[0], amount=min(amount, account.lots[0].amount))
+        accounts[at] = transaction.take(account, lot, "spent", space_id=space_id, day=day, **facts)
+        amount -= lot.amount
+        yield Paid(account.key, account.number, lot, space_id, day)
+
+
+def _refund(transaction: Transaction, paid: Paid, facts: dict[str, str]) -> None:
+    account = transaction.account(paid.key)
+    if account is not None and account.number == paid.account_number:  # else its holder is gone
+        transaction.add(account, paid.lot, "refunded", space_id=paid.space_id, day=paid.day, **facts)
+        transaction.account(paid.key)  # a refund to an expired pass expires at once
+
+
+def _split_off(paid: list[Paid], amount: int) -> Iterator[Paid]:
+    """Remove an amount from what was paid last."""
+    while amount > 0:
+        last = paid.pop()
+        if last.lot.amount > amount:
+            paid.append(replace(last, lot=replace(last.lot, amount=last.lot.amount - amount)))
+        yield replace(last, lot=replace(last.lot, amount=min(amount, last.lot.amount)))
+        amount -= last.lot.amount
