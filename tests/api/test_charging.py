@@ -1,0 +1,365 @@
+"""The principles of charging, through the API: one example or more for each row of the manual's table."""
+
+from __future__ import annotations
+
+import csv
+from collections import Counter
+from typing import Any
+
+import pytest
+
+from deskraft.statemachine.booking.passes import store
+from tests.api import test_passes
+from tests.api.conftest import expect_problem
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import BOOKINGS, a_clerk
+from tests.api.test_passes import PASSES, Office
+from tests.api.test_people import erase
+
+ROOM, DAY_MINUTES = "B1", 24 * 60
+office = test_passes.office
+
+
+async def change(office: Office, path: str, body: dict[str, Any], if_affected: str = "keep") -> None:
+    """Change the space or a seat, with consent for the bookings that this affects."""
+    send = office.node.post if path == "/days" else office.node.patch
+    response = await send(HQ + path, body, office.admin)
+    if response.status == 409:
+        consent = {"affected_token": (await response.json())["affected"]["token"], "if_affected": if_affected}
+        response = await send(HQ + path, body | consent, office.admin)
+    await good(response)
+
+
+async def close(office: Office, days: int, if_affected: str = "keep") -> None:
+    await change(office, "/days", {"first": office.day(days)}, if_affected)
+
+
+async def outage(
+    office: Office, seat: str, days: int, hours: tuple[int, int], if_affected: str = "keep"
+) -> None:
+    starts_at, ends_at = (office.place(days, hour)["starts_at"] for hour in hours)
+    await change(
+        office, f"/seats/{seat}", {"outages": [{"starts_at": starts_at, "ends_at": ends_at}]}, if_affected
+    )
+
+
+async def with_rooms(office: Office, hours: int, *seats: str, **room_policy: int) -> None:
+    for seat in ROOM, *seats:
+        await change(office, f"/seats/{seat}", {"kind": "room", "capacity": 4})
+    await office.set(room_policy=room_policy)
+    await office.grant(hours, unit="room_hour")
+
+
+async def with_paid_zone(office: Office, *seats: str) -> None:
+    for seat in seats:
+        await change(office, f"/seats/{seat}", {"zone": "loft"})
+    zone = {"zone": "loft", "groups": [], "passes_required": True}
+    await office.set(policy={"passes_required": False}, zone_rules=[zone])
+
+
+async def ledger(office: Office, *fields: str) -> list[tuple[Any, ...]]:
+    lines = (await office.get(PASSES + "/ledger", office.admin))["items"]
+    return [tuple(line[field] for field in fields) for line in reversed(lines)]
+
+
+async def lots(office: Office) -> list[tuple[Any, ...]]:
+    (balance,) = (await office.get("/api/v1/me/passes"))["balances"]
+    return [(lot["amount"], lot["expires_on"], lot["valid_until"]) for lot in balance["lots"]]
+
+
+def target(office: Office, *where: Any) -> dict[str, Any]:
+    return {name: value for name, value in office.place(*where).items() if name != "space_id"}
+
+
+async def too_late(office: Office, booking: str) -> None:
+    await expect_problem(
+        await office.node.post(booking + "/cancel", None, office.alice), 409, "too-late-to-cancel"
+    )
+
+
+# --- what the office takes away ---
+
+
+@pytest.mark.parametrize("how", ["closed", "out of service", "retired"])
+@pytest.mark.parametrize("then", ["cancels", "stays away", "stays away where nobody checks in", "moves"])
+async def test_a_kept_booking_that_cannot_be_used_costs_nothing(office: Office, how: str, then: str) -> None:
+    await office.grant(1)
+    await office.set(policy={"cancel_cutoff_minutes": 2 * DAY_MINUTES})
+    await office.post(HQ + "/checkin", {"grace_minutes": 15 if then == "stays away" else 0})
+    booking = await office.book(1, slots=2)
+    await too_late(office, booking)
+    if how == "closed":
+        await close(office, 1)
+    elif how == "retired":
+        await change(office, "/seats/A1", {"retired": True})
+    else:
+        await outage(office, "A1", 1, (9, 13))
+    if then == "moves":
+        await office.post(booking + "/move", target(office, 5, 10, "A2"), office.alice)
+        assert await office.left() == 0
+        return
+    if then == "cancels":
+        await office.post(booking + "/cancel", token=office.alice)
+    else:
+        await office.go_to(1, *((10, 15) if then == "stays away" else (12, 0)))
+    assert (await office.get(booking))["status"] != "released"
+    assert (await ledger(office, "kind", "balance", "cause"))[-1] == ("refunded", 1, "unavailable")
+
+
+async def test_a_day_that_opens_again_is_paid_and_binding(office: Office) -> None:
+    await office.grant(1)
+    await office.set(policy={"cancel_cutoff_minutes": 2 * DAY_MINUTES})
+    booking = await office.book(1)
+    await close(office, 1)
+    await change(office, "/days", {"first": office.day(1), "usual": True})
+    await too_late(office, booking)
+    await office.go_to(1, 12)
+    assert await office.left() == 0
+
+
+async def test_a_room_pays_only_for_the_hours_that_it_had(office: Office) -> None:
+    await with_rooms(office, 8)
+    await office.post(HQ + "/checkin", {"grace_minutes": 15})
+    late = await office.book(1, 10, ROOM, slots=4)
+    await outage(office, ROOM, 1, (10, 11))
+    await office.go_to(1, 10, 15)
+    await office.go_to(1, 11, 10)
+    await office.post(late + "/checkin", token=office.alice)
+    await office.go_to(1, 14)
+    assert await office.left() == 5
+    interrupted = await office.book(1, 14, ROOM, slots=4, here=True)
+    await office.go_to(1, 16, 10)
+    await change(office, f"/seats/{ROOM}", {"retired": True}, "cancel")
+    assert ((await office.get(interrupted))["status"], await office.left()) == ("cancelled", 3)
+
+
+@pytest.mark.parametrize(("hour", "left"), [(11, 1), (17, 0)])
+async def test_a_desk_day_is_free_if_half_of_it_was_lost(office: Office, hour: int, left: int) -> None:
+    await office.grant(1)
+    await office.book(1, slots=8)
+    await office.go_to(1, hour, 30)
+    await close(office, 1, "cancel")
+    assert await office.left() == left
+
+
+@pytest.mark.parametrize("how", ["closure", "staff", "decline"])
+async def test_a_refund_by_the_office_outlives_its_pass(office: Office, how: str) -> None:
+    await office.grant(1, expires_on=office.day(1))
+    await office.set(policy={"approval_minutes": 5 * DAY_MINUTES if how == "decline" else 0})
+    booking = await office.book(9)
+    await office.go_to(3, 9)
+    if how == "closure":
+        await close(office, 9, "cancel")
+    else:
+        await office.post(booking + ("/cancel" if how == "staff" else "/decline"))
+    assert await lots(office) == [(1, office.day(33), None)]
+    await office.go_to(33, 20)
+    await office.book(34)
+
+
+async def test_a_pass_for_a_date_that_closes_can_pay_for_a_later_one(office: Office) -> None:
+    await office.grant(1, valid_until=office.day(2))
+    await office.book(2)
+    await close(office, 2, "cancel")
+    assert await lots(office) == [(1, None, office.day(32))]
+
+
+@pytest.mark.parametrize(("hour", "left"), [(10, 1), (13, 0)])
+async def test_staff_undo_a_walk_in_within_the_hour(office: Office, hour: int, left: int) -> None:
+    await office.grant(1)
+    await office.go_to(1, 10, 20)
+    clerk = await a_clerk(office.node)
+    booking = await office.book(1, slots=6, token=clerk, user_id=office.alice_id)
+    await office.go_to(1, hour, 50)
+    await office.post(booking + "/cancel")
+    assert await office.left() == left
+
+
+# --- the cutoff ---
+
+
+@pytest.mark.parametrize("action", ["end", "move"])
+@pytest.mark.parametrize(
+    ("cutoff", "grace", "left"), [(0, 0, 7), (120, 0, 5), (DAY_MINUTES, 0, 0), (120, 15, 0)]
+)
+async def test_time_inside_the_cutoff_is_freed_but_not_refunded(
+    office: Office, action: str, cutoff: int, grace: int, left: int
+) -> None:
+    await with_rooms(office, 8, cancel_cutoff_minutes=cutoff)
+    await office.post(HQ + "/checkin", {"grace_minutes": grace})
+    booking = await office.book(1, 10, ROOM, slots=8)
+    await office.go_to(1, 10, 1)
+    await office.post(f"{booking}/{action}", {"slots": 1} if action == "move" else None, office.alice)
+    assert await office.left() == left
+    await office.post(booking + "/move", {"slots": 2}, office.alice)
+    await office.post(booking + "/end", token=office.alice)
+    assert await office.left() == left
+    await office.book(1, 11, ROOM, slots=7, token=office.admin)
+
+
+async def test_a_late_move_to_a_free_desk_is_not_refunded(office: Office) -> None:
+    await with_paid_zone(office, "A1")
+    await office.set(policy={"cancel_cutoff_minutes": 2 * DAY_MINUTES})
+    await office.grant(1)
+    booking = await office.book(1)
+    for seat in "A2", "A1", "A3":
+        await office.post(booking + "/move", {"seat_id": seat}, office.alice)
+        assert await office.left() == 0
+
+
+# --- what a change adds ---
+
+
+async def test_a_booking_from_before_passes_pays_only_for_what_it_adds(office: Office) -> None:
+    await with_rooms(office, 2)
+    await office.set(policy={"passes_required": False})
+    room, desk = await office.book(1, 10, ROOM, slots=4), await office.book(2)
+    await office.set(policy={"passes_required": True})
+    for slots, left in (5, 1), (6, 0), (4, 2):
+        await office.post(room + "/move", {"slots": slots}, office.alice)
+        assert await office.left() == left
+    await office.post(desk + "/move", {"slots": 3}, office.alice)
+    await office.refused(desk + "/move", target(office, 3))
+
+
+async def test_rebooking_after_a_no_show_reuses_its_hours_once(office: Office) -> None:
+    await with_rooms(office, 5, "A3")
+    await office.post(HQ + "/checkin", {"grace_minutes": 15})
+    await office.book(1, 10, ROOM, slots=4)
+    await office.go_to(1, 10, 15)
+    both = [office.place(1, 11, seat, slots=3) for seat in (ROOM, "A3")]
+    await office.refused(BOOKINGS + "/basket", {"items": both})
+    again = await office.book(1, 11, "A3", slots=4)
+    assert await office.left() == 0
+    await office.refused(BOOKINGS, office.place(1, 11, ROOM))
+    await office.post(again + "/cancel", token=office.alice)
+    assert await office.left() == 1
+    await office.book(1, 10, ROOM, slots=4, here=True)
+    assert await office.left() == 1
+
+
+# --- automatic choices ---
+
+
+async def test_any_seat_and_alternatives_prefer_a_free_desk(office: Office) -> None:
+    await with_paid_zone(office, "A1", "A2")
+    await office.grant(1)
+    await office.book(2, token=office.admin)
+    response = await office.node.post(BOOKINGS, office.place(2), office.alice)
+    alternatives = (await expect_problem(response, 409, "seat-taken"))["alternatives"]
+    assert [place["seat_id"] for place in alternatives[:2]] == ["A3", "B1"]
+    any_seat = {name: value for name, value in office.place(3).items() if name != "seat_id"}
+    await office.post("/api/v1/waitlist", any_seat, office.alice, 201)
+    assert [booking["seat_id"] for booking in (await office.get(BOOKINGS))["items"]] == ["A3"]
+    assert await office.left() == 1
+
+
+@pytest.mark.parametrize("then", ["cancels", "stays away", "checks in", "had time", "got it at once"])
+async def test_a_late_promotion_can_be_given_back(office: Office, then: str) -> None:
+    await office.grant(1)
+    await office.set(policy={"cancel_cutoff_minutes": DAY_MINUTES})
+    await office.post(HQ + "/checkin", {"grace_minutes": 30})
+    taken = await office.book(3, token=office.admin)
+    await office.go_to(1 if then == "had time" else 3, 3)
+    steps = [("/api/v1/waitlist", office.place(3), office.alice, 201), (taken + "/cancel",)]
+    for step in reversed(steps) if then == "got it at once" else steps:
+        await office.post(*step)
+    booking = f"{BOOKINGS}/{(await office.get(BOOKINGS))['items'][0]['id']}"
+    await office.go_to(3, *((10, 30) if then == "stays away" else (9, 50)))
+    if then == "checks in":
+        await office.post(booking + "/checkin", token=office.alice)
+    if then == "cancels":
+        await office.post(booking + "/cancel", token=office.alice)
+    elif then != "stays away":
+        await too_late(office, booking)
+    assert await office.left() == (then in ("cancels", "stays away"))
+
+
+# --- the dates of a pass ---
+
+
+@pytest.mark.parametrize(("unit", "seat"), [("day", "A1"), ("room_hour", ROOM)])
+async def test_a_pass_pays_for_no_date_after_valid_until(office: Office, unit: str, seat: str) -> None:
+    await change(office, f"/seats/{ROOM}", {"kind": "room", "capacity": 4})
+    line = await office.grant(1, unit=unit, valid_until=office.day(3))
+    assert (line["valid_until"], line["expires_on"]) == (office.day(3), None)
+    assert (await office.refused(BOOKINGS, office.place(4, 10, seat)))["left"] == 0
+    booking = await office.book(2, 10, seat)
+    await office.post(booking + "/move", target(office, 3, 10, seat), office.alice)
+    await office.refused(booking + "/move", target(office, 4, 10, seat))
+    await office.grant(1, unit=unit)
+    await office.post(booking + "/move", target(office, 9, 10, seat), office.alice)
+    assert await lots(office) == [(1, None, office.day(3))]
+    await office.go_to(4, 0)
+    assert await office.totals("balance", "expired") == [0, 1]
+
+
+async def test_a_timely_cancellation_refunds_the_pass_that_lasts_longest(office: Office) -> None:
+    await office.grant(1, expires_on=office.day(1))
+    await office.grant(1, expires_on=office.day(20))
+    far = await office.book(9)
+    await office.book(1), await office.book(1, 15)
+    await office.go_to(3, 9)
+    await office.post(far + "/cancel", token=office.alice)
+    assert await lots(office) == [(1, office.day(20), None)]
+
+
+async def test_booking_and_cancelling_does_not_prolong_a_pass(office: Office) -> None:
+    await office.grant(1)
+    await office.book(5)
+    await office.go_to(1, 9)
+    await office.grant(1, expires_on=office.day(2))
+    await office.post(await office.book(6) + "/cancel", token=office.alice)
+    assert await lots(office) == [(1, office.day(2), None)]
+
+
+# --- the ledger ---
+
+
+async def test_the_ledger_dates_every_charge_and_survives_erasure(office: Office) -> None:
+    await with_rooms(office, 3)
+    await office.grant(1, reason="Alice's invoice")
+    for booking in await office.book(1), await office.book(1, 10, ROOM, slots=2):
+        await office.post(booking + "/move", {"starts_at": office.place(2)["starts_at"]}, office.alice)
+    await office.go_to(3, 9)
+    assert (await erase(office.node, office.alice)).status == 204
+    text = await (await office.node.get(PASSES + "/ledger?format=csv", office.admin)).text()
+    rows = [
+        (row["kind"], row["amount"], row["date"], row["cause"]) for row in csv.DictReader(text.splitlines())
+    ]
+    first, second = office.day(1), office.day(2)
+    assert rows[2:] == [
+        ("spent", "-1", first, ""), ("spent", "-2", first, ""),
+        ("refunded", "1", first, "moved"), ("spent", "-1", second, "moved"),
+        ("refunded", "2", first, "moved"), ("spent", "-2", second, "moved"),
+        ("expired", "-1", "", "erased"),
+    ]  # fmt: skip
+    assert "alice" not in text.lower()
+
+
+async def test_a_member_cannot_push_lines_out_of_the_ledger(office: Office, monkeypatch) -> None:
+    monkeypatch.setattr(store, "MAX_LEDGER_LINES_PER_HOLDER", 8)
+    await with_rooms(office, 9)
+    await office.book(1, 10, ROOM)
+    for _ in range(6):
+        booking = await office.book(2, 10, ROOM, slots=3)
+        for body in {"slots": 2}, {"starts_at": office.place(3)["starts_at"]}:
+            await office.post(booking + "/move", body, office.alice)
+        await office.post(booking + "/cancel", token=office.alice)
+    totals: Counter[str | None] = Counter()
+    for day, amount in await ledger(office, "date", "amount"):
+        totals[day] += amount
+    assert totals == Counter({None: 9, office.day(1): -1})
+
+
+async def test_bookings_of_version_3_go_on_under_version_4(office: Office) -> None:
+    state = office.node.replica.state
+    state.version = 3
+    await with_rooms(office, 6)
+    booking = await office.book(1, 10, ROOM, slots=3)
+    await office.go_to(1, 10, 30)
+    await office.post(booking + "/move", {"slots": 4}, office.alice)
+    state.version = 4
+    for action, body, left in ("move", {"slots": 6}, 0), ("end", None, 5):
+        await office.post(f"{booking}/{action}", body, office.alice)
+        assert await office.left() == left
