@@ -290,7 +290,7 @@ async def test_a_pass_pays_for_no_date_after_valid_until(office: Office, unit: s
     await office.grant(1, unit=unit)
     await office.post(booking + "/move", target(office, 9, 10, seat), office.alice)
     assert await lots(office) == [(1, None, office.day(3))]
-    await office.go_to(4, 0)
+    await office.go_to(4, 12)
     assert await office.totals("balance", "expired") == [0, 1]
 
 

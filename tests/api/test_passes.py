@@ -260,7 +260,9 @@ async def test_staff_grants_once_corrects_with_a_reason_and_exports(office: Offi
     await expect_problem(await node.post(PASSES + "/corrections", less, clerk), 409, "balance-too-low")
     assert await office.totals("granted", "corrected", "balance") == [2.5, -2, 0.5]
     rows = (await (await node.get(PASSES + "/ledger?format=csv", clerk)).text()).splitlines()
-    assert len(rows) == 3 and ",corrected,alice,,room_hour,-2,0.5," in rows[2] and rows[2].endswith(",'=typo,,")
+    assert (
+        len(rows) == 3 and ",corrected,alice,,room_hour,-2,0.5," in rows[2] and rows[2].endswith(",'=typo,,")
+    )
 
 
 async def test_exported_balances_import_unchanged(office: Office) -> None:
