@@ -129,7 +129,7 @@ async def test_a_closure_shows_whom_it_touches_and_waits_when_that_changes(
     assert (await ann.call("GET", f"/api/v1/bookings/{first['id']}"))["status"] == "confirmed"
     await dialog(page).get_by_role("radio", name="Cancel them").check()
     await send(page, "Apply (2 bookings)")
-    await expect(page.locator("main .admin-list")).to_contain_text("A pipe has burst")
+    await expect(page.get_by_role("table")).to_contain_text("A pipe has burst")
     for who, booking in ((ann, first), (bob, second)):
         assert (await who.call("GET", f"/api/v1/bookings/{booking['id']}"))["status"] == "cancelled"
     history = await ann.call("GET", f"/api/v1/bookings/{first['id']}/history")

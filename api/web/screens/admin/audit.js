@@ -133,7 +133,7 @@ export default {
     body.append(
       el(
         "form",
-        { class: "row admin-filters", on: { submit: submitFilter } },
+        { class: "row filters", on: { submit: submitFilter } },
         field(t("kind"), group),
         field(t("about"), about),
         el("button", { text: t("show") }),

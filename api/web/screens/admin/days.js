@@ -4,9 +4,12 @@
 import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { fileDrop } from "../../lib/file_drop.js";
-import { apiLanguage, locale } from "../../lib/i18n.js";
+import { apiLanguage, locale, translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
+import { rowActions } from "../../lib/row_actions.js";
+import { dataTable, tableRow } from "../../lib/table.js";
 import { dayName } from "../../lib/time.js";
+import { empty } from "../../lib/ui.js";
 import {
   button,
   choice,
@@ -177,25 +180,26 @@ export default function days(body, held, redraw) {
   const known = held.space.special_days.map((each) => {
     const usual = () =>
       send({ first: each.first, last: each.last, usual: true }, t("usualHint", { dates: datesText(each) }));
-    return el(
-      "li",
-      {},
-      el("b", { text: datesText(each) }),
-      el("span", { class: each.opens ? "chip" : "chip warn", text: hoursText(each) }),
-      el("span", { class: "note", text: each.reason || "" }),
-      button(t("usual"), usual, "quiet", { "aria-label": `${t("usual")}: ${datesText(each)}` }),
-    );
+    return tableRow([
+      datesText(each),
+      el("span", { class: "chip", text: hoursText(each) }),
+      each.reason,
+      rowActions(datesText(each), [{ name: "usual", text: t("usual"), act: usual, primary: true }]),
+    ]);
   });
+  const holidays = button(`${t("holidays")}…`, () => closeOnHolidays(send), "");
   fill(
     body,
-    el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
-    known.length ? el("ul", { class: "admin-list card" }, ...known) : el("p", { text: t("noDays") }),
     el(
       "div",
       { class: "row" },
       button(t("newDays"), () => addDays(send), "main"),
-      button(`${t("holidays")}…`, () => closeOnHolidays(send), ""),
+      known.length > 0 && holidays,
       button(`${t("import")}…`, () => closeByFile(held.space, send), ""),
     ),
+    known.length
+      ? dataTable(t("tab.days"), [translate("book.date"), t("tab.hours"), t("reason"), ""], known)
+      : empty(t("noDays"), holidays),
+    el("p", { class: "note", text: t("inZone", { zone: held.space.timezone }) }),
   );
 }

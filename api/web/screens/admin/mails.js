@@ -3,6 +3,8 @@
 import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { apiLanguage, knows, translate } from "../../lib/i18n.js";
+import { rowActions } from "../../lib/row_actions.js";
+import { dataTable, tableRow } from "../../lib/table.js";
 import { toast } from "../../lib/ui.js";
 import { button, choice, field, fill, form, frame, load, settings, spaceChoices, t } from "./common.js";
 
@@ -138,30 +140,29 @@ export default {
         ],
         apiLanguage(),
       );
-      const rows = el("ul", { class: "admin-list card admin-mails" });
+      const rows = el("div", { class: "admin-mails" });
       const draw = () =>
         load(rows, async () => {
           const spaceId = space.value;
           const query = spaceId && `?space_id=${encodeURIComponent(spaceId)}`;
           const texts = (await apiRequest("GET", `${PATH}${query}`)).body.items;
           if (spaceId !== space.value) return; // another was chosen meanwhile
-          fill(
-            rows,
-            texts
-              .filter((each) => each.language === tongue.value)
-              .map((each) =>
-                el(
-                  "li",
-                  { data: { kind: each.kind } },
-                  el("b", { text: nameOf(each.kind) }),
-                  el("span", { text: each.opening || each.usual_opening }),
-                  (each.subject || each.opening) && el("span", { class: "chip", text: t("ownWords") }),
-                  button(t("edit"), () => edit(each, spaceId, draw), "quiet", {
-                    "aria-label": `${t("edit")}: ${nameOf(each.kind)}`,
-                  }),
-                ),
-              ),
-          );
+          const row = (text) =>
+            tableRow(
+              [
+                nameOf(text.kind),
+                [
+                  `${text.opening || text.usual_opening} `,
+                  Boolean(text.subject || text.opening) && el("span", { class: "chip", text: t("ownWords") }),
+                ],
+                rowActions(nameOf(text.kind), [
+                  { name: "edit", text: t("edit"), act: () => edit(text, spaceId, draw), primary: true },
+                ]),
+              ],
+              { data: { kind: text.kind } },
+            );
+          const shown = texts.filter((text) => text.language === tongue.value);
+          fill(rows, dataTable(t("mails"), [t("kind"), t("opening"), ""], shown.map(row)));
         });
       for (const each of [space, tongue]) each.addEventListener("change", draw);
       fill(
@@ -170,7 +171,7 @@ export default {
         el("p", { class: "note", text: t("mailsHint") }),
         el(
           "div",
-          { class: "row admin-filters" },
+          { class: "row filters" },
           field(t("space"), space),
           field(translate("messages.language"), tongue),
         ),

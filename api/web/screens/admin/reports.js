@@ -8,6 +8,7 @@ import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { locale } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
+import { dataTable, tableRow } from "../../lib/table.js";
 import { dayName, localText } from "../../lib/time.js";
 import {
   button,
@@ -84,79 +85,43 @@ const nameOf = (row, by) => {
   return row.label || t("without");
 };
 
+const bar = (value, max, label, text) => [el("meter", { min: 0, max, value, "aria-label": label }), text];
+
+const table = (columns, rows) =>
+  dataTable(
+    t("reports"),
+    columns.map((key) => t(key)),
+    rows.map((cells) => tableRow(cells)),
+    { wide: true },
+  );
+
 /** Bookings as bars beside their numbers; the longest one is as long as there is room. */
 function counted(rows, by) {
   const most = Math.max(1, ...rows.map((row) => row.bookings));
   const columns = ["bookings", "peopleCount", "taken", "noShows", "cancelledCount", "ahead"];
-  return el(
-    "table",
-    { class: "admin-bars" },
-    el(
-      "thead",
-      {},
-      el("tr", {}, ...[`by.${by}`, ...columns].map((each) => el("th", { scope: "col", text: t(each) }))),
-    ),
-    el(
-      "tbody",
-      {},
-      rows.map((row) =>
-        el(
-          "tr",
-          {},
-          el("th", { scope: "row", text: nameOf(row, by) }),
-          el(
-            "td",
-            {},
-            el("meter", { min: 0, max: most, value: row.bookings, "aria-label": nameOf(row, by) }),
-            el("span", { text: String(row.bookings) }),
-          ),
-          el("td", { text: row.people_incomplete ? `${row.people}+` : String(row.people) }),
-          el("td", { text: hoursOf(row.minutes) }),
-          el("td", { text: String(row.no_shows) }),
-          el("td", { text: String(row.cancelled) }),
-          el("td", { text: row.lead_hours === null ? "·" : inHours(row.lead_hours) }),
-        ),
-      ),
-    ),
-  );
+  const cells = (row) => [
+    nameOf(row, by),
+    bar(row.bookings, most, nameOf(row, by), String(row.bookings)),
+    row.people_incomplete ? `${row.people}+` : String(row.people),
+    hoursOf(row.minutes),
+    String(row.no_shows),
+    String(row.cancelled),
+    row.lead_hours === null ? "·" : inHours(row.lead_hours),
+  ];
+  return table([`by.${by}`, ...columns], rows.map(cells));
 }
 
 function bars(all, by) {
   // A retired desk is never open; it is shown only for days on which it was used.
   const isUsable = (row) => row.open_minutes > 0 || row.taken_minutes > 0;
   const rows = by === "seat" && all.some(isUsable) ? all.filter(isUsable) : all;
-  return el(
-    "table",
-    { class: "admin-bars" },
-    el(
-      "thead",
-      {},
-      el(
-        "tr",
-        {},
-        ...[`by.${by}`, "share", "taken", "open"].map((each) => el("th", { scope: "col", text: t(each) })),
-      ),
-    ),
-    el(
-      "tbody",
-      {},
-      rows.map((row) =>
-        el(
-          "tr",
-          {},
-          el("th", { scope: "row", text: nameOf(row, by) }),
-          el(
-            "td",
-            {},
-            el("meter", { min: 0, max: 1, value: row.share || 0, "aria-label": nameOf(row, by) }),
-            el("span", { text: row.share === null ? "·" : percent(row.share) }),
-          ),
-          el("td", { text: hoursOf(row.taken_minutes) }),
-          el("td", { text: hoursOf(row.open_minutes) }),
-        ),
-      ),
-    ),
-  );
+  const cells = (row) => [
+    nameOf(row, by),
+    bar(row.share || 0, 1, nameOf(row, by), row.share === null ? "·" : percent(row.share)),
+    hoursOf(row.taken_minutes),
+    hoursOf(row.open_minutes),
+  ];
+  return table([`by.${by}`, "share", "taken", "open"], rows.map(cells));
 }
 
 export default {
@@ -196,7 +161,7 @@ export default {
           value: parameters[["from", "to"][at]] || dayOf(Date.now() + days * 86_400_000),
         }),
       );
-      const shown = el("section", { class: "card" });
+      const shown = el("section", { class: "stack" });
       const query = () =>
         new URLSearchParams({
           from: from.value,
@@ -238,11 +203,7 @@ export default {
                 ? el("p", { class: "quiet", text: t("fixedDays", { count: report.total.fixed_days }) })
                 : "",
               incomplete ? el("p", { class: "quiet", text: t("peopleIncomplete") }) : "",
-              el(
-                "div",
-                { class: "admin-wide", tabindex: 0, role: "region", "aria-label": t("reports") },
-                counted(report.rows, by.value),
-              ),
+              counted(report.rows, by.value),
             );
             return;
           }
@@ -254,11 +215,13 @@ export default {
           fill(
             shown,
             el("p", { text: report.timezone ? `${total} · ${report.timezone}` : total }),
-            el(
-              "div",
-              { class: "admin-wide", tabindex: 0, role: "region", "aria-label": t("reports") },
-              by.value === "weekday-hour" ? heat(report.rows) : bars(report.rows, by.value),
-            ),
+            by.value === "weekday-hour"
+              ? el(
+                  "div",
+                  { class: "card admin-wide", tabindex: 0, role: "region", "aria-label": t("reports") },
+                  heat(report.rows),
+                )
+              : bars(report.rows, by.value),
           );
         });
       what.addEventListener("change", () => offer(by.value));
@@ -267,7 +230,7 @@ export default {
         body,
         el(
           "div",
-          { class: "row admin-filters" },
+          { class: "row filters" },
           field(t("report"), what),
           field(t("space"), space),
           hasRooms && field(t("column.kind"), kind),

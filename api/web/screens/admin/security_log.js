@@ -53,7 +53,7 @@ function show(container, { user_id = "", what = "", address = "" }) {
   body.append(
     el(
       "form",
-      { class: "row admin-filters", on: { submit } },
+      { class: "row filters", on: { submit } },
       field(t("kind"), kind),
       field(translate("security.address"), from),
       el("button", { text: t("show") }),

@@ -3,7 +3,7 @@
 import { apiRequest } from "../../lib/api.js";
 import { el, findAll } from "../../lib/dom.js";
 import { apiLanguage } from "../../lib/i18n.js";
-import { toast } from "../../lib/ui.js";
+import { empty, toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, form, frame, here, href, load, showOnce, t } from "./common.js";
 
 const TYPES = ["booking", "waiting", "seat", "space", "user", "group", "security"].map(
@@ -263,7 +263,10 @@ export default {
                 { class: "admin-cards" },
                 ...sinks.body.items.map((each) => card(each, known.get(each.id), draw)),
               )
-            : el("p", { text: t("noSinks") }),
+            : empty(
+                t("noSinks"),
+                button(t("firstWebhook"), () => create(draw), ""),
+              ),
         );
       });
     draw();
