@@ -366,6 +366,7 @@ async def test_the_plan_and_the_filters(cluster: ProcessCluster, open_page: Open
     await expect(bar(page)).to_contain_text("W2 · 12:00–13:00")
     await expect(tile(page, "W2")).to_have_attribute("aria-pressed", "true")
     await show_timeline(page)
+    await page.get_by_role("button", name="Filters").click()
     await page.get_by_role("checkbox", name="quiet").check()
     await expect(page.get_by_role("rowheader")).to_have_count(1)
     await page.get_by_role("checkbox", name="quiet").uncheck()

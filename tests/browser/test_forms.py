@@ -103,7 +103,8 @@ async def test_every_page_keeps_its_address_within_one_of_five_groups(page: Page
     for group, names in groups.items():
         for name in names:
             await show(page, name)
-            links = page.locator(f".view-admin-{name}").get_by_role("group", name=group, exact=True)
+            links = page.locator(f".view-admin-{name} [data-section={group.lower()}]")
+            await expect(links.locator("> *").first).to_have_text(group)
             await expect(links.locator("[aria-current]")).to_have_attribute("href", f"#/admin/{name}")
     await show(page, "space?id=york&tab=hours")
     await expect(page.get_by_role("main").get_by_role("navigation")).to_have_count(1)

@@ -47,6 +47,7 @@ async def test_a_seat_is_found_by_what_it_has(
     )
     seats = page.locator(".book-tile, .book-row")
     await expect(seats).to_have_count(4)
+    await page.locator(".book-fold").click()
     await page.get_by_label(words["screen"]).select_option(label=words["large"])
     await expect(seats).to_have_count(2)
     await page.get_by_role("checkbox", name=words["standing"]).check()

@@ -30,7 +30,6 @@ PAUSE_MS = 500
 TAPS = {
     "a desk in the list": ".book-tile[data-state=free]",
     "a part of the day": ".book-parts button",
-    "the filters": ".book-fold",
     "a filter": ".book-chip input",
     "Find me a desk": ".book-find",
     "another date": ".date-day:not(:has(:checked)) input >> nth=1",
@@ -127,6 +126,7 @@ async def measure(folder: Path) -> dict[str, list[tuple[float, float]]]:
 
 async def _tap_all(page: Page, devtools: CDPSession) -> dict[str, list[tuple[float, float]]]:
     found = {}
+    await page.locator(".book-fold").click()
     for layout, view, taps in (("grid", "list", TAPS), ("plan", "plan", TAPS | PLAN_TAPS)):
         await page.locator(f"button[data-layout={layout}]").click()
         for name, selector in taps.items():

@@ -35,8 +35,8 @@ function navigation(here) {
     const title = t(`section.${name}`);
     return el(
       "div",
-      { role: "group", "aria-label": title, data: { section: name } },
-      title !== t(pages[0]) && el("p", { text: title, "aria-hidden": "true" }),
+      { data: { section: name } },
+      title !== t(pages[0]) && el("p", { text: title }),
       pages.map((page) =>
         el("a", { href: href(page), text: t(page), "aria-current": page === here && "page" }),
       ),
