@@ -159,14 +159,14 @@ def test_a_follower_with_many_costly_entries_applies_them_over_several_steps(mon
     cluster.results(cluster.send("eve", bulk(1), 20, ("n1",)))
     follower, steps = table.nodes["n3"].alive, []
     monkeypatch.setattr(follower, "_cpu_seconds", lambda: follower.commands_applied * 0.022)
-    step = follower.step
+    tick = follower.tick
 
-    def counted_step():
+    def counted_tick():
         before = follower.commands_applied
-        step()
+        tick()
         steps.append(follower.commands_applied - before)
 
-    monkeypatch.setattr(follower, "step", counted_step)
+    monkeypatch.setattr(follower, "tick", counted_tick)
     table.heal()
     assert table.run(5.0, table.agreed)
     assert (sum(steps), max(steps)) == (20, INITIAL_WINDOW)
