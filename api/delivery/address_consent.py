@@ -12,6 +12,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import html
+from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
 from aiohttp import web
@@ -123,10 +124,14 @@ def _words(context: RequestContext) -> _Words:
     return _WORDS[language_of(context)]
 
 
-def plain_page(context: RequestContext, title: str, text: str, button: str = "") -> web.Response:
-    """A page without scripts; its button posts to the same address."""
+def plain_page(
+    context: RequestContext, title: str, text: str, button: str = "", choices: Sequence[tuple[str, str]] = ()
+) -> web.Response:
+    """A page without scripts; its button posts to the same address. `choices` are further buttons, each with its address."""
     language, title = language_of(context), html.escape(title)
     more = f'<form method="post"><button>{html.escape(button)}</button></form>' if button else ""
+    for label, action in choices:
+        more += f'<form method="post" action="{html.escape(action)}"><p><button>{html.escape(label)}</button></p></form>'
     body = (
         f'<!DOCTYPE html>\n<html lang="{language}"><head><meta charset="utf-8">'
         f'<meta name="viewport" content="width=device-width"><title>{title}</title><style>{_STYLE}</style></head>\n'

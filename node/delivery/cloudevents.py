@@ -65,7 +65,13 @@ from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, Bookin
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.passes.model import PassesChanged, in_units
-from deskraft.statemachine.booking.rooms.model import AttendeeDeclined, AttendeeNotified
+from deskraft.statemachine.booking.rooms.model import (
+    AttendeeAffected,
+    AttendeeDeclined,
+    AttendeeNotified,
+    AttendeeReminded,
+    InvitationDue,
+)
 from deskraft.statemachine.booking.waitlist.model import (
     WaiterPromoted,
     WaitingBegun,
@@ -94,6 +100,7 @@ from deskraft.statemachine.spaces.spaces.model import SeatRevised, Space, SpaceC
 from deskraft.wire.spaces import WEEKDAYS
 
 Data = dict[str, Any]
+_AttendeeEvent = AttendeeNotified | InvitationDue | AttendeeReminded | AttendeeAffected
 
 TYPE_PREFIX = "deskraft."
 SEAT_STATE = "deskraft.seat.state"  # what others see of a booking
@@ -566,11 +573,30 @@ def _colleague_booked(event: ColleagueBooked) -> PublicEvent:
 
 
 def _attendee_notified(event: AttendeeNotified) -> PublicEvent:
-    """For that attendee only; a guest has no `user_id`. It shares the booking's subject, so its mails keep their order."""
-    data = {**_attendance(event), "notice": event.notice}
+    return _for_attendee("notified", event, {"notice": event.notice})
+
+
+def _invitation_due(event: InvitationDue) -> PublicEvent:
+    """Each member has a subject, so their emails keep their order and do not wait for those of others."""
+    subject = f"meetings/{event.series_id or event.booking.id}/attendees/{event.user_id or 'guests'}"
+    data = {"notice": event.notice, "series_id": event.series_id or None}
+    return _for_attendee("invitation-due", event, data, subject)
+
+
+def _attendee_reminded(event: AttendeeReminded) -> PublicEvent:
+    return _for_attendee("reminder", event, {})
+
+
+def _attendee_affected(event: AttendeeAffected) -> PublicEvent:
+    return _for_attendee("affected", event, {"reason": event.reason})
+
+
+def _for_attendee(name: str, event: _AttendeeEvent, data: Data, subject: str = "") -> PublicEvent:
+    """For that attendee only; a guest has no `user_id`."""
     users, spaces = _owners(event.user_id) if event.user_id else (), (event.booking.space_id,)
+    subject = subject or f"bookings/{event.booking.id}"
     return PublicEvent(
-        "deskraft.meeting.notified", f"bookings/{event.booking.id}", event.at_ms, data, users, spaces
+        f"deskraft.meeting.{name}", subject, event.at_ms, _attendance(event) | data, users, spaces
     )
 
 
@@ -583,7 +609,7 @@ def _attendee_declined(event: AttendeeDeclined) -> PublicEvent:
     return PublicEvent("deskraft.meeting.declined", subject, event.at_ms, data, users, spaces)
 
 
-def _attendance(event: AttendeeNotified | AttendeeDeclined) -> Data:
+def _attendance(event: _AttendeeEvent | AttendeeDeclined) -> Data:
     return {"booking_id": event.booking.id, "user_id": event.user_id or None, **_place_of(event.booking)}
 
 
@@ -679,6 +705,9 @@ _PUBLIC_EVENTS: dict[type, Callable[[Any], PublicEvent]] = {
     MailTextSet: _mail_text_set,
     ColleagueBooked: _colleague_booked,
     AttendeeNotified: _attendee_notified,
+    InvitationDue: _invitation_due,
+    AttendeeReminded: _attendee_reminded,
+    AttendeeAffected: _attendee_affected,
     AttendeeDeclined: _attendee_declined,
     RequestsWaiting: _requests_waiting,
     SinkChanged: _sink_changed,

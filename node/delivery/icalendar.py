@@ -8,12 +8,12 @@ What readers rely on.
 - A desk leaves its owner free for meetings. A room counts as busy, and so does any booking in the calendar of a seat or space.
   Outlook needs its own two
   properties for that: without them it shows an invitation as tentative (MS-OXCICAL).
-- Times are UTC, so no `VTIMEZONE` has to be right.
+- Times are UTC, so no `VTIMEZONE` has to be right. Only a series in a mail has its own `UID` and local times (`mail/itip.py`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
@@ -37,10 +37,11 @@ def event_lines(
     label: str = "",
     *,
     busy: bool = False,
+    times: Sequence[str] = (),
 ) -> list[str]:
     """The `VEVENT` of a booking whose last change was at `changed_ms`, not folded; `extra` are properties besides. It is called after
     `who` has the seat or what it is for, or after the space. Without `label` the seat is searched for in the space. With `busy`
-    a live booking blocks its time.
+    a live booking blocks its time. `times` replace its `DTSTART` and `DTEND`.
     """
     place = text(space.name if space else booking.space_id)
     label = text(label or label_of(space, booking.seat_id))
@@ -53,8 +54,13 @@ def event_lines(
         f"LAST-MODIFIED:{instant(changed_ms)}",
         f"CREATED:{instant(booking.created_at_ms)}",
         f"SEQUENCE:{sequence_of(booking.revision)}",
-        f"DTSTART:{instant(booking.start_cell * CELL_MS)}",
-        f"DTEND:{instant(booking.end_cell * CELL_MS)}",
+        *(
+            times
+            or (
+                f"DTSTART:{instant(booking.start_cell * CELL_MS)}",
+                f"DTEND:{instant(booking.end_cell * CELL_MS)}",
+            )
+        ),
         f"SUMMARY:{label} – {text(who) if who else place}",
         f"LOCATION:{place}\\, {label}",
         f"STATUS:{status}",

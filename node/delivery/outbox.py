@@ -28,7 +28,7 @@ from deskraft.node.delivery.security_stream import (
     is_security_sink,
     security_event,
 )
-from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, SinkScheduler
+from deskraft.node.delivery.sink_scheduler import AWAY_CAP_SECONDS, Flight, IsUrgent, SinkScheduler
 from deskraft.node.delivery.transports import Delivery, Result
 from deskraft.statemachine.delivery.notifications.model import AnnounceReports
 from deskraft.statemachine.delivery.sinks.model import OpenSink, Sink, SinkKind
@@ -99,6 +99,7 @@ class Outbox:
         # by sink: until when no other command is made; infinity: one is under way
         self._executing: dict[str, float] = {}
         self.max_in_flight: dict[SinkKind, int] = {}  # for the kinds that have a limit of their own
+        self.is_urgent: dict[SinkKind, IsUrgent] = {}  # for the kinds of which some events go first
 
     def turn(self, leads: bool, state: State, now_ms: int, now: float) -> list[Action]:
         """Return the actions that are due. `leads`: this node leads and has applied an entry of its own term; `now` in seconds."""
@@ -157,7 +158,13 @@ class Outbox:
                 ),
             )
             for flight in dispatch.tick(
-                state, self._through, wants, now_ms, now, self.max_in_flight.get(sink.kind)
+                state,
+                self._through,
+                wants,
+                now_ms,
+                now,
+                self.max_in_flight.get(sink.kind),
+                self.is_urgent.get(sink.kind),
             )
         ]
         if self._may_execute(sink.id, now):

@@ -28,6 +28,7 @@ from deskraft.node.delivery.transports import (
 )
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.runtime.timers import until_next
+from deskraft.statemachine.delivery.notifications.rules import is_urgent
 from deskraft.statemachine.delivery.sinks.model import SinkKind
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.outcomes import Outcome
@@ -104,6 +105,7 @@ class OutboxRunner:
     def _new_outbox(self) -> Outbox:
         outbox = Outbox(self._wants(), self._render, self._rng)
         outbox.max_in_flight = self._max_in_flight()
+        outbox.is_urgent["mail"] = is_urgent
         return outbox
 
     def _max_in_flight(self) -> dict[SinkKind, int]:

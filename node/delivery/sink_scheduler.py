@@ -12,6 +12,8 @@ does not know of it, could deliver it after them.
 and nothing is written but, once, that the sink is in trouble: a sink can be away for days and cost no entries. A sink that merely fails gets
 fewer attempts at once, and its events are held back one by one.
 
+**Urgent events**, such as a code that its recipient is waiting for, are started before all others, even those of their subject.
+
 **Lazily.** Events that nobody wants move the cursor with the next delivery, or when LAZY_EVENTS of them have been passed.
 """
 
@@ -24,6 +26,7 @@ from dataclasses import dataclass
 from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.retry_share import KINDS_WITH_SHARES, RetryShare
 from deskraft.node.delivery.transports import Delivered, PermanentFailure, Rejected, Result, Retry
+from deskraft.node.delivery.urgent_lane import UrgentLane
 from deskraft.statemachine.delivery.sinks.model import HoldBack, MoveToDeadLetter, Settle, Sink
 from deskraft.statemachine.delivery.sinks.undelivered import PendingRetry
 from deskraft.statemachine.event_log import EventPosition
@@ -43,6 +46,7 @@ LAZY_EVENTS = 2_000
 OVER_SHARE = "not retried: too many events of this account failed, and others were waiting"
 
 Wants = Callable[[Sink, EventPosition, Event, State], bool]
+IsUrgent = Callable[[State, Event], bool]
 
 
 @dataclass(frozen=True)
@@ -83,6 +87,7 @@ class SinkScheduler:
         self._held_known: tuple[int, int] = (-1, -1)
         self._held_order: list[tuple[EventPosition, str]] = []
         self._share = RetryShare()
+        self._urgent = UrgentLane()
 
     @property
     def in_flight(self) -> int:
@@ -104,12 +109,14 @@ class SinkScheduler:
         now_ms: int,
         now: float,
         max_in_flight: int | None = None,
+        is_urgent: IsUrgent | None = None,
     ) -> list[Flight]:
         """Return the deliveries to start now. Events of entries after `through` are left alone: the caller cannot vouch for them yet."""
         sink = state.outbox.sinks[self.sink_id]
         if state.feed.erasures != self._erasures:  # erased users are removed, which changes the subject
             self._erasures = state.feed.erasures
             self._ahead.clear()
+            self._urgent = UrgentLane()
             self._examined, self._passed, self._held_known = sink.cursor, 0, (-1, -1)
         self._catch_up(sink, state.outbox.held[sink.id])
         if sink.state != "active":
@@ -119,6 +126,13 @@ class SinkScheduler:
             self._share.look_ahead(
                 state.feed, sink.cursor, through, lambda position, event: wants(sink, position, event, state)
             )
+        if is_urgent is not None:
+            self._urgent.look_ahead(
+                state.feed,
+                sink.cursor,
+                through,
+                lambda position, event: is_urgent(state, event) and wants(sink, position, event, state),
+            )
         starting: list[Flight] = []
         if max_in_flight is not None:
             self._width = min(self._width, max_in_flight)
@@ -126,6 +140,7 @@ class SinkScheduler:
             return starting
         busy = {flight.subject for flight in self._flying.values()}
         capacity = self._width - len(self._flying)
+        self._choose_urgent(busy, starting, capacity)
         self._choose_held(state.outbox.held[sink.id], busy, now_ms, starting, capacity)
         for place, (event, subject) in self._ahead.items():
             if len(starting) >= capacity:
@@ -139,6 +154,14 @@ class SinkScheduler:
                 starting.append(Flight(self.sink_id, place, event, subject, 1, self._revision))
         self._flying.update({flight.place: flight for flight in starting})
         return starting
+
+    def _choose_urgent(self, busy: set[str], starting: list[Flight], capacity: int) -> None:
+        for place, event in self._urgent.events.items():
+            if len(starting) >= capacity:
+                return
+            if place not in self._results and (subject := to_public_event(event).subject) not in busy:
+                busy.add(subject)
+                starting.append(Flight(self.sink_id, place, event, subject, 1, self._revision))
 
     def _choose_held(
         self,

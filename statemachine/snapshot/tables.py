@@ -39,7 +39,7 @@ from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingC
 from deskraft.statemachine.booking.bookings.store import intern_fields
 from deskraft.statemachine.booking.checkin.model import CheckInRule, PendingCheckIn
 from deskraft.statemachine.booking.passes.model import LedgerLine, PassAccount, Payment
-from deskraft.statemachine.booking.rooms.model import Meeting
+from deskraft.statemachine.booking.rooms.model import Meeting, PendingInvitation, SeriesCalendar
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.booking.waitlist.model import PendingRefit, Postponed, Recheck, WaitlistEntry
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
@@ -615,6 +615,29 @@ def _load_meeting(tables: Tables, meeting: Meeting) -> None:
     require(len(set(members)) == len(members), "duplicate attendee")
     require(all(each in tables.accounts.users for each in members), "attendee who is an unknown user")
     tables.meetings.put(meeting, tables.bookings.by_id[meeting.booking_id].user_id)
+
+
+@_table(
+    "series_calendars",
+    SeriesCalendar,
+    lambda tables, _: listed(tables.bookings.calendars.values()),
+    NOT_PERSONAL,
+)
+def _load_series_calendar(tables: Tables, calendar: SeriesCalendar) -> None:
+    require(calendar.series_id in tables.bookings.series, "calendar entry of an unknown series")
+    require(calendar.series_id not in tables.bookings.calendars, "duplicate calendar entry of a series")
+    tables.bookings.calendars[calendar.series_id] = calendar
+
+
+@_table(
+    "pending_invitations",
+    PendingInvitation,
+    lambda tables, _: listed(tables.invitations.pending.values()),
+    PersonalData("who is due an email about a meeting, until its turn", Erasure.EXPIRES, DERIVED),
+)
+def _load_pending_invitation(tables: Tables, pending: PendingInvitation) -> None:
+    require(pending.key not in tables.invitations.pending, "duplicate pending invitation")
+    tables.invitations.put(pending)
 
 
 @_table("guests_forgotten", int, lambda tables, _: listed(tables.accounts.guests_forgotten), NOT_PERSONAL)

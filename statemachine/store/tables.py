@@ -24,6 +24,7 @@ from deskraft.statemachine.booking.bookings.alternatives import Finder
 from deskraft.statemachine.booking.bookings.store import BookingStore
 from deskraft.statemachine.booking.checkin.store import CheckInStore
 from deskraft.statemachine.booking.passes.store import PassStore
+from deskraft.statemachine.booking.rooms.invitation_store import InvitationStore
 from deskraft.statemachine.booking.rooms.store import MeetingStore
 from deskraft.statemachine.booking.waitlist.store import WaitlistStore
 from deskraft.statemachine.budget import BOUNDED_VERSION, LAZY_EXPIRY_VERSION
@@ -87,6 +88,7 @@ class Tables:
         self.alternatives = Finder(self.occupancy)
         self.never_booked = NeverBookedStore(self.occupancy)
         self.meetings = MeetingStore(self.timers, self.accounts.statuses)
+        self.invitations = InvitationStore(self.timers)
         self.bookings = BookingStore(
             self.views, self.timers, self.changes, self.never_booked, self.meetings, self.meter
         )

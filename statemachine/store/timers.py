@@ -12,6 +12,7 @@ REMINDER_DUE = "r:"
 POSTPONED_DUE = "p:"
 GUEST_DUE = "g:"
 MEETING_DUE = "m:"
+INVITATION_DUE = "v:"  # sorts after MEETING_DUE, so that it fires after those that are due at the same time
 SECURITY_DUE = "s:"
 LAPSE_DUE = "u:"
 REQUEST_DUE = "q:"

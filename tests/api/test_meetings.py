@@ -11,7 +11,7 @@ from deskraft.api.spaces.spaces import admin
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.transports import Delivery
 from deskraft.node.delivery.transports.mail import MailTransport
-from deskraft.statemachine.booking.rooms.model import AttendeeNotified
+from deskraft.statemachine.booking.rooms.model import InvitationDue
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.limits import ERASED_MEETINGS_PER_ENTRY, MAX_ADDRESSES_PER_DAY
 from scripts.tools.model.derived import differences
@@ -48,7 +48,7 @@ async def mails(office):
             state, before = replica.state, len(server.received)
             for index, position, event in state.feed.after(seen[-1], 10_000):
                 seen.append(place := (index, position))
-                if isinstance(event, AttendeeNotified) and transport.wants(SINK, place, event, state):
+                if isinstance(event, InvitationDue) and transport.wants(SINK, place, event, state):
                     await transport.deliver(Delivery(SINK, place, event, {}, 1, replica.now_ms(), state))
             return {each.recipient: each for each in server.received[before:]}
 
@@ -202,9 +202,11 @@ async def test_invitations_follow_the_booking(office, mails):
     for mail in (bob, vera):
         assert mail.event["METHOD"] == "REQUEST" and "TRANSP:OPAQUE" in mail.body("calendar")
     shown = vera.message["Subject"] + vera.body("plain") + vera.body("calendar")
-    assert not any(text in shown for text in ("Budget", "alice", "Vera", "tea\n"))
+    assert "Budget" in vera.message["Subject"] and not any(
+        text in shown for text in ("alice", "Vera", "tea\n")
+    )
     await good(await node.post(f"{path}/note", {"subject": "Plans"}, office.alice))
-    assert list(await mails()) == ["bob@example.org"]
+    assert {to for to, mail in (await mails()).items() if "Plans" in mail.event["SUMMARY"]} == set(invited)
     await good(await node.post(f"{path}/move", {"seat_id": "B1"}, office.alice))
     moved = (await mails())[VERA["email"]]
     assert moved.event["UID"] == vera.event["UID"] and moved.event["SEQUENCE"] > vera.event["SEQUENCE"]
@@ -414,5 +416,5 @@ async def test_odd_texts_stay_text_in_mails_and_feeds(office, mails):
     feed = await (await office.node.get(await opened(office.node, office.bob))).text()
     for calendar in (feed, *(each.body("calendar") for each in sent.values())):
         (event,) = Calendar.from_ical(calendar).walk("VEVENT")
-        assert (odd in event["SUMMARY"]) == (calendar != sent[VERA["email"]].body("calendar"))
+        assert odd in event["SUMMARY"]
     assert not any(each.message["Bcc"] or "<b>" in each.body("html") for each in sent.values())

@@ -20,6 +20,7 @@ from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.notifications.rules import is_urgent
 from deskraft.statemachine.delivery.sinks import rules
 from deskraft.statemachine.delivery.sinks.model import ReplayLetters, SetSink, SinkKind
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
@@ -40,6 +41,18 @@ def test_what_happens_is_told_once_and_settled() -> None:
     index, commands = world.state.index, desk.commands
     desk.run(60)
     assert (world.state.index, desk.commands) == (index, commands), "waiting costs no entries"
+
+
+def test_a_code_goes_ahead_of_a_backlog_and_only_once() -> None:
+    world = World()
+    desk = Desk(world, wants={"mail": lambda *_: True})
+    desk.outbox.is_urgent["mail"] = is_urgent
+    desk.run(1)
+    backlog, before = [book(world) for _ in range(2 * MAX_AHEAD)], len(desk.heard)
+    outcome = world.do(SetNotifications("ann@example.org", "en", (), 0), scope="ann", session="s-ann")
+    desk.run(20)
+    assert [place for _, place in desk.heard[before:]] == [(outcome.index, outcome.position), *backlog]
+    assert world.state.outbox.sinks["mail"].cursor == world.state.feed.last
 
 
 def test_nothing_is_told_that_a_majority_has_not_confirmed() -> None:

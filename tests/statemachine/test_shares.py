@@ -170,7 +170,7 @@ def test_the_share_of_an_erased_organiser_is_freed() -> None:
 @BOTH_VERSIONS
 def test_moved_meetings_do_not_fill_the_mail_counters(version: int, fair: bool) -> None:
     office = Office(version)
-    with small(MAX_CODE_ROWS=60, MAX_GUEST_UPDATES_PER_DAY=20):
+    with small(MAX_CODE_ROWS=60, MAX_RECIPIENTS_PER_DAY=20):
         assert office.meet("eve", guests(100)).ok
         slot = office.free_slot()
         target = office.booking("m0", "A1", slot.start_cell, grid=slot.grid)

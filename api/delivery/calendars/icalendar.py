@@ -73,9 +73,12 @@ async def calendar_of(replica: Replica, feed: CalendarFeed, cluster: str, now_ms
     return b"".join((*parts, content(["END:VCALENDAR"])))
 
 
-def calendar_of_booking(state: State, booking: Booking, cluster: str) -> bytes:
-    """One booking, to be taken over once."""
-    return content([*_head(cluster), *_event(state, booking, cluster), "END:VCALENDAR"])
+def calendar_of_booking(state: State, booking: Booking, cluster: str, reader_id: str) -> bytes:
+    """One booking, to be imported once. Only its owner and attendees get the title."""
+    meeting = state.meetings.by_booking.get(booking.id)
+    takes_part = reader_id == booking.user_id or (meeting is not None and meeting.member(reader_id))
+    title = subject_of(booking, state) if takes_part else ""
+    return content([*_head(cluster), *_event(state, booking, cluster, title), "END:VCALENDAR"])
 
 
 def _head(cluster: str) -> tuple[str, ...]:

@@ -116,7 +116,7 @@ async def get_booking(context: RequestContext, _: None) -> web.Response:
     booking = await visible_booking(
         context.services.replica, user, context.request.match_info["booking_id"], attended=True
     )
-    content = calendar_of_booking(state, booking, context.services.config.cluster)
+    content = calendar_of_booking(state, booking, context.services.config.cluster, user.id)
     answer = content_response(content, _CONTENT_TYPE, context.index)
     answer.headers["Cache-Control"] = "no-store"
     return answer

@@ -1,24 +1,45 @@
-"""Mails to the attendees of a meeting.
+"""Mails and browser notifications about a meeting: to its attendees, and to the organiser when one declines.
 
-A guest's address is not confirmed, so their mail has the room and the time, but neither the title nor anybody's name (`mail_content.py`).
+A guest's address is not confirmed, so their mail has the title, the room and the time, but no names.
 """
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
-from msgspec.structs import replace
-
 from deskraft.node.delivery.localization import Language
-from deskraft.node.delivery.mail.content import Fact, MailContent, place_and_time, plain
-from deskraft.node.delivery.mail.mime import CalendarPart
-from deskraft.statemachine.booking.rooms.model import AttendeeNotified, Notice
+from deskraft.node.delivery.mail import calendars
+from deskraft.node.delivery.mail.content import Fact, MailContent, place_and_time, plain, reminding, title_of
+from deskraft.node.delivery.mail.itip import CalendarPart, SeriesPart
+from deskraft.node.delivery.mail.series import AND_MORE, date_facts
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.rooms.invitations import title_checksum
+from deskraft.statemachine.booking.rooms.model import (
+    Attendee,
+    AttendeeAffected,
+    AttendeeDeclined,
+    AttendeeNotified,
+    AttendeeReminded,
+    InvitationDue,
+    Notice,
+)
 from deskraft.statemachine.state import State
+
+InvitationEvent = InvitationDue | AttendeeNotified  # the second is mailed before version 4
+MeetingEvent = InvitationEvent | AttendeeReminded | AttendeeAffected | AttendeeDeclined
 
 
 class _Words(NamedTuple):
-    notices: dict[Notice, tuple[str, str]]  # subject, opening
-    facts: tuple[str, str, str, str]  # title, organiser, place, time
+    subjects: dict[Notice, str]
+    openings: dict[Notice, str]
+    series_openings: dict[Notice, str]
+    you_declined: str
+    affected: tuple[str, str]  # subject, opening
+    declined: tuple[str, str]
+    declined_series: str
+    unnamed: str
+    facts: tuple[str, ...]  # title, organiser, room, time, people, attendees
+    reason: str
     unconfirmed: str
     how_to_decline: str
     decline: str
@@ -27,65 +48,233 @@ class _Words(NamedTuple):
 
 _WORDS: dict[Language, _Words] = {
     "en": _Words(
-        notices={
-            "invited": ("Invitation: {what}", "You are invited to a meeting."),
-            "updated": ("Updated: {what}", "A meeting that you are invited to has changed."),
-            "cancelled": ("Cancelled: {what}", "This meeting is cancelled, or you are no longer attending it."),
+        subjects={"invited": "Invitation: {what}", "updated": "Updated: {what}", "cancelled": "Cancelled: {what}"},
+        openings={
+            "invited": "You are invited to a meeting.",
+            "updated": "Your meeting has changed.",
+            "cancelled": "This meeting is cancelled, or you are no longer attending it.",
         },
-        facts=("Title", "Organiser", "Where", "When"),
+        series_openings={
+            "invited": "You are invited to a recurring meeting on these dates.",
+            "updated": "Your recurring meeting has changed. These dates are now as follows.",
+            "cancelled": "These dates of a recurring meeting are cancelled, or you are no longer attending them.",
+        },
+        you_declined="You declined the invitation, and the organiser can see that.",
+        affected=(
+            "Room unavailable: {what}",
+            "The room will be unavailable during this meeting. The booking still stands until the organiser moves or cancels it.",
+        ),
+        declined=("{who} declined: {what}", "{who} will not attend your meeting."),
+        declined_series="{who} declined the remaining dates of your recurring meeting, from this one on.",
+        unnamed="An attendee",
+        facts=("Title", "Organiser", "Meeting room", "When", "People", "Attendees"),
+        reason="Reason",
         unconfirmed="The room booking is still waiting for approval.",
-        how_to_decline="If you cannot come, decline in “My bookings”.",
+        how_to_decline="If you cannot come, decline in “My bookings”. A reply from your calendar does not reach the organiser.",
         decline="Decline the invitation",
         opt_out="Stop emails to this address",
     ),
     "ru": _Words(
-        notices={
-            "invited": ("Приглашение: {what}", "Вас приглашают на встречу."),
-            "updated": ("Изменено: {what}", "Встреча, на которую вас пригласили, изменилась."),
-            "cancelled": ("Отменено: {what}", "Встреча отменена, или вы в ней больше не участвуете."),
+        subjects={"invited": "Приглашение: {what}", "updated": "Изменено: {what}", "cancelled": "Отменено: {what}"},
+        openings={
+            "invited": "Вас приглашают на встречу.",
+            "updated": "Ваша встреча изменилась.",
+            "cancelled": "Встреча отменена, или вы в ней больше не участвуете.",
         },
-        facts=("Тема", "Организатор", "Где", "Когда"),
+        series_openings={
+            "invited": "Вас приглашают на повторяющуюся встречу в эти дни.",
+            "updated": "Ваша повторяющаяся встреча изменилась. Ниже — новые сведения об этих днях.",
+            "cancelled": "В эти дни повторяющаяся встреча отменена, или вы в ней больше не участвуете.",
+        },
+        you_declined="Вы отказались от приглашения, и организатор это видит.",
+        affected=(
+            "Переговорная недоступна: {what}",
+            "Во время этой встречи переговорная будет недоступна. Бронь остаётся в силе, пока организатор не перенесёт или не отменит её.",
+        ),
+        declined=("Отказ ({who}): {what}", "{who} не придёт на вашу встречу."),
+        declined_series="{who} не придёт на оставшиеся встречи серии, начиная с этой.",
+        unnamed="Участник",
+        facts=("Тема", "Организатор", "Переговорная", "Когда", "Всего человек", "Участники"),
+        reason="Причина",
         unconfirmed="Бронь переговорной ещё ждёт подтверждения.",
-        how_to_decline="Если не сможете прийти, откажитесь в разделе «Мои брони».",
+        how_to_decline="Если не сможете прийти, откажитесь в разделе «Мои брони». Ответ из календаря до организатора не дойдёт.",
         decline="Отказаться от приглашения",
         opt_out="Больше не писать на этот адрес",
     ),
 }  # fmt: skip
 
 
-def title_of(event: AttendeeNotified, state: State) -> str:
-    """The title that the recipient may read: none for a guest, or for a member who is no longer on the list."""
-    meeting = state.meetings.by_booking.get(event.booking.id)
-    details = state.bookings.details.get(event.booking.id)
-    return details.subject if details and meeting and meeting.member(event.user_id) else ""
-
-
 def meeting_email(
-    event: AttendeeNotified, state: State, language: Language, decline_url: str = "", opt_out_url: str = ""
-) -> MailContent:
-    """The mail to one attendee. The links are for a guest."""
-    words, is_off = _WORDS[language], event.notice == "cancelled"
-    subject, opening = words.notices[event.notice]
-    place, time = place_and_time(state, language, event.booking)
-    organiser = state.accounts.users.get(event.booking.user_id) if event.user_id else None
-    title = plain(title_of(event, state))
-    values = title, "" if organiser is None else plain(organiser.display_name or organiser.login), place, time
-    remarks = [words.unconfirmed] if event.booking.status == "requested" and not is_off else []
-    if event.user_id and not is_off:
+    event: MeetingEvent,
+    state: State,
+    language: Language,
+    now_ms: int,
+    decline_url: str = "",
+    opt_out_url: str = "",
+) -> MailContent | None:
+    """The mail to one participant; None if it is of no use any more. The links are for a guest."""
+    words = _WORDS[language]
+    if isinstance(event, AttendeeReminded):
+        return reminding(event.booking, state, language, now_ms)
+    if isinstance(event, AttendeeDeclined):
+        return _declined(event, state, language)
+    opt_out = Fact(words.opt_out, opt_out_url) if opt_out_url else None
+    if isinstance(event, AttendeeAffected):
+        what, facts = _summary(
+            state, language, (event.booking,), title_of(state, event.booking), event.user_id
+        )
+        reason = (Fact(words.reason, plain(event.reason)),) if event.reason else ()
+        return MailContent(
+            language, words.affected[0].format(what=what), words.affected[1], facts + reason, not_me=opt_out
+        )
+    due = _as_due(event)
+    dates, is_cancelled = _listed_dates(due, state), due.notice == "cancelled"
+    if not dates:
+        return None
+    title = title_of(state, dates[0]) if due.series_id and not is_cancelled else _visible_title(due, state)
+    what, facts = _summary(state, language, dates, title, due.user_id, people=not is_cancelled)
+    opening = (words.series_openings if due.series_id else words.openings)[due.notice]
+    remarks = []
+    if not is_cancelled and any(date.status == "requested" for date in dates):
+        remarks.append(words.unconfirmed)
+    if not is_cancelled and due.user_id not in ("", due.booking.user_id):
         remarks.append(words.how_to_decline)
     return MailContent(
         language,
-        subject.format(what=f"{title or place} · {time}"),
-        opening,
-        tuple(Fact(name, value) for name, value in zip(words.facts, values, strict=True) if value),
+        words.subjects[due.notice].format(what=what),
+        words.you_declined if due.declined else opening,
+        facts,
         remarks=tuple(remarks),
-        not_me=Fact(words.opt_out, opt_out_url) if opt_out_url else None,
-        page=Fact(words.decline, decline_url) if decline_url and not is_off else None,
+        not_me=opt_out,
+        page=Fact(words.decline, decline_url) if decline_url and not is_cancelled else None,
     )
 
 
-def meeting_calendar(event: AttendeeNotified, state: State) -> CalendarPart:
+def meeting_calendar(event: InvitationEvent, state: State) -> CalendarPart | SeriesPart | None:
     """The invitation, or its cancellation: the booking may go on without this attendee."""
-    booking = replace(event.booking, status="cancelled") if event.notice == "cancelled" else event.booking
-    space = state.spaces.by_id.get(booking.space_id)
-    return CalendarPart(booking, space, event.at_ms, busy=True, title=plain(title_of(event, state)))
+    due = _as_due(event)
+    revision, is_cancelled = due.booking.revision, due.notice == "cancelled"
+    dates, title = _listed_dates(due, state), _visible_title(due, state)
+    if not dates:
+        return None
+    if not due.series_id:
+        return calendars.booking_part(state, due.booking, due.at_ms, title=title, uninvites=is_cancelled)
+    series = state.bookings.series.get(due.series_id)
+    attended = _attended_dates(due, state)
+    if series is not None and due.pattern is not None and not is_cancelled:
+        changed_ids = {date.id for date in dates}
+        return calendars.series_request(
+            state, series, due.pattern, attended, changed_ids, revision, due.at_ms
+        )
+    parts = [calendars.booking_part(state, date, due.at_ms, title=title, uninvites=True) for date in dates]
+    if series is None or due.pattern is None:  # its owner was erased
+        return calendars.whole_cancellation(parts[0], due.series_id, revision)
+    return calendars.series_cancellation(
+        state, series, due.pattern, parts, revision, keeps_dates=bool(attended)
+    )
+
+
+def _as_due(event: InvitationEvent) -> InvitationDue:
+    if isinstance(event, InvitationDue):
+        return event
+    return InvitationDue(event.booking, event.user_id, event.number, event.notice, event.at_ms)
+
+
+def _listed_dates(due: InvitationDue, state: State) -> tuple[Booking, ...]:
+    """The bookings that the mail is about. Of a series, an invitation or update has only those that the recipient still attends."""
+    series = state.bookings.series.get(due.series_id)
+    if series is None:
+        return () if due.series_id and due.notice != "cancelled" else (due.booking,)
+    ids = {booking_id for position, booking_id in enumerate(series.booking_ids) if due.dates >> position & 1}
+    if due.notice != "cancelled":
+        return tuple(date for date in _attended_dates(due, state) if date.id in ids)
+    return tuple(
+        date for date in map(state.bookings.by_id.get, series.booking_ids) if date and date.id in ids
+    )
+
+
+def _attended_dates(due: InvitationDue, state: State) -> list[Booking]:
+    """The live dates that the recipient's calendar should have under the series' `UID`."""
+    series, recipient = state.bookings.series.get(due.series_id), _entry(state, due.booking, due.number)
+    address = "" if recipient is None else recipient.email.lower()
+
+    def attends(attendee: Attendee) -> bool:
+        is_recipient = (
+            attendee.user_id == due.user_id
+            if due.user_id
+            else attendee.mailed and attendee.email.lower() == address
+        )
+        return is_recipient and attendee.status == "invited" and attendee.series is not None
+
+    return [
+        date
+        for date in filter(None, map(state.bookings.by_id.get, () if series is None else series.booking_ids))
+        if date.status in LIVE and (date.user_id == due.user_id or any(map(attends, _attendees(state, date))))
+    ]
+
+
+def _visible_title(due: InvitationDue, state: State) -> str:
+    """Those who were taken off the list do not learn a title that the meeting got afterwards."""
+    entry = _entry(state, due.booking, due.number)
+    is_listed = due.user_id == due.booking.user_id or (entry is not None and entry.status != "removed")
+    is_unchanged = due.title_checksum == title_checksum(state, due.booking)
+    return title_of(state, due.booking) if is_listed or is_unchanged else ""
+
+
+def _summary(
+    state: State,
+    language: Language,
+    dates: tuple[Booking, ...],
+    title: str,
+    reader_id: str,
+    *,
+    people: bool = False,
+) -> tuple[str, tuple[Fact, ...]]:
+    """A meeting in a subject, and its facts. Only a member, who has a `reader_id`, is shown names."""
+    first, more = dates[0], len(dates) - 1
+    place, time = place_and_time(state, language, first)
+    what = f"{title or place} · {time}"
+    coming = (
+        [attendee for attendee in _attendees(state, first) if attendee.status == "invited"] if people else []
+    )
+    names = [attendee.name or _user_name(state, attendee.user_id) for attendee in coming] if reader_id else []
+    values = (
+        title,
+        _user_name(state, first.user_id) if reader_id else "",
+        place,
+        "" if more else time,
+        str(len(coming) + 1) if coming and not reader_id else "",
+        ", ".join(names),
+    )
+    facts = [
+        Fact(name, plain(value)) for name, value in zip(_WORDS[language].facts, values, strict=True) if value
+    ]
+    if not more:
+        return what, tuple(facts)
+    return AND_MORE[language].format(usual=what, more=more), (*facts, *date_facts(dates, state, language))
+
+
+def _declined(event: AttendeeDeclined, state: State, language: Language) -> MailContent:
+    words, booking = _WORDS[language], event.booking
+    guest = _entry(state, booking, event.number)
+    who = plain(_user_name(state, event.user_id) or (guest.name if guest else "")) or words.unnamed
+    what, facts = _summary(
+        state, language, (booking,), title_of(state, booking), booking.user_id, people=True
+    )
+    opening = words.declined_series if event.others else words.declined[1]
+    return MailContent(language, words.declined[0].format(who=who, what=what), opening.format(who=who), facts)
+
+
+def _attendees(state: State, booking: Booking) -> tuple[Attendee, ...]:
+    meeting = state.meetings.by_booking.get(booking.id)
+    return () if meeting is None else meeting.attendees
+
+
+def _entry(state: State, booking: Booking, number: int) -> Attendee | None:
+    meeting = state.meetings.by_booking.get(booking.id)
+    return None if meeting is None else meeting.numbered(number)
+
+
+def _user_name(state: State, user_id: str) -> str:
+    user = state.accounts.users.get(user_id)
+    return "" if user is None else user.display_name or user.login

@@ -1,10 +1,6 @@
 """Builds the MIME message: RFC 5322 and 2045–2047 by the standard library (`email.policy.SMTP`), text and HTML, and the booking for a calendar.
 
-The calendar part is an iTIP message (RFC 5546) carried by mail (RFC 6047): `METHOD:REQUEST` for a live booking, `METHOD:CANCEL` for a
-cancelled one. Why not PUBLISH: it is for non-participants; programs show it as a foreign calendar or a one-time import, and most do not
-apply a later one to what they have. REQUEST and CANCEL with one UID and a growing SEQUENCE are what Google Calendar, Outlook and Apple's
-Calendar update and remove events by. The recipient made the booking, so they take part already (`PARTSTAT=ACCEPTED`) and nobody waits for
-their answer (`RSVP=FALSE`). The organizer is the address that the mail comes from, in all of them: a CANCEL from another is ignored.
+The calendar part is an iTIP message (`itip.py`) carried by mail (RFC 6047).
 
 The object is included twice, as mail clients differ: among the alternatives, with its method in the type (RFC 6047, 2.4), for those that read
 invitations; and as a file, for those that open attachments.
@@ -26,12 +22,9 @@ from email.headerregistry import Address
 from email.message import EmailMessage
 from email.policy import SMTP
 from email.utils import format_datetime
-from urllib.parse import quote
 
-from deskraft.node.delivery.icalendar import content, event_lines, parameter, text
 from deskraft.node.delivery.mail.content import Fact, MailContent
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking
-from deskraft.statemachine.spaces.spaces.model import Space
+from deskraft.node.delivery.mail.itip import CalendarPart, Parties, SeriesPart, itip_message, published_dates
 
 # Bytes above 127 would need the server's 8BITMIME; text of any language goes as quoted-printable or base64 instead.
 POLICY = SMTP.clone(cte_type="7bit")
@@ -54,22 +47,6 @@ class Sender:
         return self.address.addr_spec
 
 
-@dataclass(frozen=True)
-class CalendarPart:
-    """The booking that a mail is about, as the event left it."""
-
-    booking: Booking
-    space: Space | None
-    changed_ms: int
-    busy: bool = False  # a meeting blocks its time, and a desk does not
-    title: str = ""
-
-    @property
-    def method(self) -> str:
-        """Of iTIP."""
-        return "REQUEST" if self.booking.status in LIVE else "CANCEL"
-
-
 def mail_of(
     email: MailContent,
     sender: Sender,
@@ -78,12 +55,12 @@ def mail_of(
     now_ms: int,
     *,
     thread: str = "",
-    calendar: CalendarPart | None = None,
-    series: Sequence[CalendarPart] = (),
+    calendar: CalendarPart | SeriesPart | list[CalendarPart] | None = None,
+    is_invitee: bool = False,
 ) -> bytes:
     """The bytes of the mail. `event_name` and `thread` are names without spaces that make the ids of the mail and of what it belongs to.
 
-    The bookings of a `series` are attached as one file to import, since an invitation has one `UID`.
+    A list as `calendar` is attached as one file to import. `is_invitee`: the recipient did not make the booking.
     Raises ValueError for a recipient that is no address.
     """
     message = EmailMessage(policy=POLICY)
@@ -96,15 +73,20 @@ def mail_of(
     message["X-Auto-Response-Suppress"] = "All"  # Exchange, which does not look at the header of the standard
     message.set_content(plain_of(email))
     message.add_alternative(html_of(email), subtype="html")
-    if calendar is not None:
-        data = calendar_of(calendar, sender, recipient)
+    # Calendars show the event without the mail, so it repeats a guest's link to decline.
+    link = "{}: {}".format(*email.page) if is_invitee and email.page else ""
+    parties = Parties(
+        sender.cluster, sender.address.display_name, sender.addr_spec, recipient, is_invitee, link
+    )
+    if isinstance(calendar, list):
+        data = published_dates(calendar, parties)
+        message.add_attachment(data, maintype="application", subtype="ics", filename="series.ics")
+    elif calendar is not None:
+        data = itip_message(calendar, parties)
         message.add_alternative(
             data, maintype="text", subtype="calendar", params=_CALENDAR_PARAMS | {"method": calendar.method}
         )
         message.add_attachment(data, maintype="application", subtype="ics", filename="booking.ics")
-    if series:
-        data = _calendar("PUBLISH", series, sender)
-        message.add_attachment(data, maintype="application", subtype="ics", filename="series.ics")
     message["Content-Language"] = email.language  # set at last: it would have gone into the first part
     phrase = sender.address.display_name
     shown = (
@@ -143,41 +125,6 @@ def _needs_encoding(value: str) -> bool:
 
 def _message_id(name: str, sender: Sender) -> str:
     return f"<{name}.{sender.cluster}.deskraft@{sender.address.domain}>"
-
-
-def calendar_of(part: CalendarPart, sender: Sender, recipient: str) -> bytes:
-    """The iTIP message."""
-    attendee = (
-        f"ATTENDEE;CUTYPE=INDIVIDUAL;ROLE=REQ-PARTICIPANT;PARTSTAT=ACCEPTED;RSVP=FALSE:{_mailto(recipient)}"
-    )
-    return _calendar(part.method, (part,), sender, attendee)
-
-
-def _calendar(method: str, parts: Sequence[CalendarPart], sender: Sender, *attendees: str) -> bytes:
-    organizer = f"ORGANIZER;CN={parameter(sender.address.display_name or sender.addr_spec)}:{_mailto(sender.addr_spec)}"
-    lines = [
-        "BEGIN:VCALENDAR",
-        "VERSION:2.0",
-        f"PRODID:-//Deskraft//{text(sender.cluster)}//EN",
-        "CALSCALE:GREGORIAN",
-        f"METHOD:{method}",
-    ]
-    for part in parts:
-        lines += event_lines(
-            part.booking,
-            part.space,
-            sender.cluster,
-            part.changed_ms,
-            (organizer, *attendees),
-            part.title,
-            busy=part.busy,
-        )
-    return content([*lines, "END:VCALENDAR"])
-
-
-def _mailto(address: str) -> str:
-    """RFC 6068."""
-    return f"mailto:{quote(address, safe='@!$*+')}"
 
 
 def plain_of(email: MailContent) -> str:

@@ -1,125 +1,138 @@
-"""One mail when a series is booked, moved or cancelled, instead of one for each of its bookings.
+"""The owner's mail about a series: one for all the bookings that a log entry made or changed in the same way.
 
-The event of the first booking carries it. It lists the bookings as they are when it is sent, because a mail about a later change to
-another of them may overtake it. A change to a single booking is mailed as usual, with an invitation for its calendar entry (RFC 5546, 3.2).
+The event of the first of them carries it. It lists them as they are when it is sent, because a mail about a later change may overtake it.
+A series from before version 4 is in its owner's calendar date by date, and an iTIP message has one `UID`: so each change is a mail.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from collections.abc import Iterator
 from dataclasses import replace
-from itertools import islice, takewhile
 
 import msgspec
 
 from deskraft.node.delivery.localization import Language
+from deskraft.node.delivery.mail import calendars
 from deskraft.node.delivery.mail import content as mail_content
 from deskraft.node.delivery.mail.content import Fact, MailContent
-from deskraft.statemachine.booking.approval.model import BookingRequested
+from deskraft.node.delivery.mail.itip import CalendarPart, SeriesPart
+from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingCancelled, SeatBooked
+from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.deadlines import check_in_due_ms
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.series.model import Series
+from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
-_SUBJECT: dict[Language, str] = {"en": "{usual} and {more} more", "ru": "{usual} и ещё {more}"}
+Created = SeatBooked | BookingRequested | WaiterPromoted
+CalendarEvent = (
+    Created | BookingApproved | BookingDeclined | BookingMoved | BookingCancelled | BookingReleased
+)
+"""Events after which the owner's calendar has to show something else."""
+
+AND_MORE: dict[Language, str] = {"en": "{usual} and {more} more", "ru": "{usual} и ещё {more}"}
 _EACH_DAY: dict[Language, str] = {
     "en": "The same check-in time applies on each day of the series.",
     "ru": "В это же время нужно отмечаться в каждый день серии.",
 }
-_REMARK: dict[Language, str] = {
+_IMPORT: dict[Language, str] = {
     "en": "Open the attached file to add the series to your calendar.",
     "ru": "Откройте вложенный файл, чтобы добавить серию в календарь.",
-}
-_UPDATE: dict[Language, str] = {
-    "en": "Open the attached file to update your calendar. If it keeps the old entries, delete them.",
-    "ru": "Откройте вложенный файл, чтобы обновить календарь. Если старые записи останутся, удалите их.",
 }
 
 
 def is_mailed_with_another(event: Event, state: State) -> bool:
-    """Whether the event made or changed a booking of a series, and not the first that its command did."""
-    if isinstance(event, BookingCancelled | BookingMoved):
-        changed = [each.id for each in _changed_together(event, state)]
-        return event.booking.id in changed[1:] and _is_current(event.booking, state)
-    return (
-        isinstance(event, SeatBooked | BookingRequested) and event.booking.id in _series_ids(event, state)[1:]
-    )
+    """Whether the event made or changed a booking of a series, and not the first that its log entry did."""
+    if not isinstance(event, CalendarEvent):
+        return False
+    return next(_changed_together(event, state), event.booking).id != event.booking.id
 
 
 def series_bookings(event: Event, state: State) -> tuple[Booking, ...]:
     """The bookings that the event's mail lists; empty for a mail about a single booking."""
-    if isinstance(event, BookingCancelled | BookingMoved):
-        changed = _changed_together(event, state)
-        return changed if any(each.id != event.booking.id for each in changed) else ()
-    if not isinstance(event, SeatBooked | BookingRequested):
+    if not isinstance(event, CalendarEvent) or len(changed := tuple(_changed_together(event, state))) <= 1:
         return ()
-    ids = _series_ids(event, state)
-    if len(ids) <= 1 or ids[0] != event.booking.id:
-        return ()
-    found = (state.bookings.by_id.get(each) for each in ids)
-    return tuple(booking for booking in found if booking is not None and booking.status in LIVE)
+    return tuple(booking for booking in changed if (booking.status in LIVE) == (event.booking.status in LIVE))
 
 
 def series_email(
     event: Event, bookings: tuple[Booking, ...], state: State, language: Language
 ) -> MailContent | None:
     """The usual mail about the first of `bookings`, with a line for each."""
-    assert isinstance(event, SeatBooked | BookingRequested | BookingCancelled | BookingMoved)
-    email = mail_content.about(msgspec.structs.replace(event, booking=bookings[0]), state, language)
+    assert isinstance(event, CalendarEvent)
+    first = bookings[0]
+    email = mail_content.about(msgspec.structs.replace(event, booking=first), state, language)
     if email is None:
         return None
     more = len(bookings) - 1
-    rows = (mail_content.place_and_time(state, language, booking) for booking in bookings)
-    each_day = (
-        (_EACH_DAY[language],)
-        if more and bookings[0].status in LIVE and check_in_due_ms(state, bookings[0])
-        else ()
-    )
-    reason = email.facts[-1:] if isinstance(event, BookingCancelled) and event.reason else ()
-    calendar = _REMARK if isinstance(event, SeatBooked | BookingRequested) else _UPDATE
+    remarks = list(email.remarks)
+    if more and first.status in LIVE and check_in_due_ms(state, first):
+        remarks.append(_EACH_DAY[language])
+    if _series_entry(event, state) is None:
+        remarks.append(_IMPORT[language])
+    reason = email.facts[-1:] if getattr(event, "reason", "") else ()
     return replace(
         email,
-        subject=_SUBJECT[language].format(usual=email.subject, more=more) if more else email.subject,
-        facts=(*(Fact(time, place) for place, time in rows), *reason),
+        subject=AND_MORE[language].format(usual=email.subject, more=more) if more else email.subject,
+        facts=(
+            *mail_content.title_fact(state, language, first),
+            *date_facts(bookings, state, language),
+            *reason,
+        ),
         struck=(),
-        remarks=(*email.remarks, *each_day, calendar[language]),
+        remarks=tuple(remarks),
     )
 
 
-def _changed_together(event: BookingCancelled | BookingMoved, state: State) -> tuple[Booking, ...]:
-    """The event's booking, and those of its series that the same log entry left cancelled, or moved, and that have not changed since."""
-    own = event.booking
-    if isinstance(event, BookingMoved) and event.cause:
-        return ()
-    every = state.bookings.series_by_user.get(own.user_id, ())
-    at = bisect_left(every, own.created_at_ms, key=lambda each: each.created_at_ms)
-    same_moment = takewhile(lambda each: each.created_at_ms == own.created_at_ms, islice(every, at, None))
-    ids = next((each.booking_ids for each in same_moment if own.id in each.booking_ids), ())
-    statuses = LIVE if isinstance(event, BookingMoved) else ("cancelled",)
-    return tuple(
-        each
-        for each in filter(None, map(state.bookings.by_id.get, ids))
-        if each.status in statuses and (each.id == own.id or _entry_of(each) == _entry_of(own))
+def date_facts(bookings: tuple[Booking, ...], state: State, language: Language) -> Iterator[Fact]:
+    """A line for each booking."""
+    for booking in bookings:
+        place, time = mail_content.place_and_time(state, language, booking)
+        yield Fact(time, place)
+
+
+def owner_calendar(event: Event, state: State) -> CalendarPart | SeriesPart | list[CalendarPart] | None:
+    """What the event's mail carries for the owner's calendar. A list is a file to import."""
+    if not isinstance(event, CalendarEvent):
+        return None
+    booking, at_ms, series = event.booking, event.at_ms, _series_entry(event, state)
+    if series is None:
+        dates = [calendars.booking_part(state, date, at_ms) for date in series_bookings(event, state)]
+        return dates or calendars.booking_part(state, booking, at_ms)
+    pattern, changed = state.bookings.calendars[series.id].pattern, list(_changed_together(event, state))
+    live = [date for date in _bookings_of(series, state) if date.status in LIVE]
+    if booking.status in LIVE:
+        changed_ids = {date.id for date in changed}
+        return calendars.series_request(state, series, pattern, live, changed_ids, booking.revision, at_ms)
+    cancelled = [calendars.booking_part(state, date, at_ms) for date in changed or (booking,)]
+    return calendars.series_cancellation(
+        state, series, pattern, cancelled, booking.revision, keeps_dates=bool(live)
     )
 
 
-def _is_current(booking: Booking, state: State) -> bool:
-    now = state.bookings.by_id.get(booking.id)
-    return now is not None and _entry_of(now) == _entry_of(booking)
+def _series_entry(event: CalendarEvent, state: State) -> Series | None:
+    """The series of the event's booking, if its owner has it as one calendar entry."""
+    series = state.bookings.series_of(event.booking)
+    calendar = None if series is None else state.bookings.calendars.get(series.id)
+    return series if calendar is not None and calendar.includes_owner else None
 
 
-def _entry_of(booking: Booking) -> str:
-    """The index of the log entry that last changed it."""
-    return booking.revision.partition(".")[0]
+def _changed_together(event: CalendarEvent, state: State) -> Iterator[Booking]:
+    """The bookings that share the event's mail, in the order of the series. Histories tell which, whatever has happened since."""
+    is_new = isinstance(event, Created)
+    series = state.bookings.series_of(event.booking) if is_new else _series_entry(event, state)
+    current = state.bookings.by_id.get(event.booking.id)
+    if series is None or current is None:
+        return
+    entry = event.booking.revision.partition(".")[0] + "."
+    kinds = {step.kind for step in state.history_of(current) if step.revision == event.booking.revision}
+    for booking in _bookings_of(series, state):
+        steps = state.history_of(booking)
+        if is_new or any(step.kind in kinds and step.revision.startswith(entry) for step in steps):
+            yield booking
 
 
-def _series_ids(event: SeatBooked | BookingRequested, state: State) -> tuple[str, ...]:
-    every = state.bookings.series_by_user.get(event.booking.user_id)
-    if every is None:
-        return ()
-    first, end = (bisect_left(every, event.at_ms + ms, key=lambda each: each.created_at_ms) for ms in (0, 1))
-    for series in every[first:end]:
-        if event.booking.id in series.booking_ids:
-            return series.booking_ids
-    return ()
+def _bookings_of(series: Series, state: State) -> Iterator[Booking]:
+    return filter(None, map(state.bookings.by_id.get, series.booking_ids))

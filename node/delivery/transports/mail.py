@@ -26,13 +26,23 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail import accounts as account_letters
 from deskraft.node.delivery.mail import content as mail_content
-from deskraft.node.delivery.mail.address_confirmation import AddressCodes, RefusalLinks
+from deskraft.node.delivery.mail.address_confirmation import SERIES_MARK, AddressCodes, RefusalLinks
 from deskraft.node.delivery.mail.assignments import assignment_email
 from deskraft.node.delivery.mail.content import MailContent
-from deskraft.node.delivery.mail.meetings import meeting_calendar, meeting_email
-from deskraft.node.delivery.mail.mime import CalendarPart, Sender, mail_of
+from deskraft.node.delivery.mail.meetings import (
+    InvitationEvent,
+    MeetingEvent,
+    meeting_calendar,
+    meeting_email,
+)
+from deskraft.node.delivery.mail.mime import Sender, mail_of
 from deskraft.node.delivery.mail.monthly_report import report_of
-from deskraft.node.delivery.mail.series import is_mailed_with_another, series_bookings, series_email
+from deskraft.node.delivery.mail.series import (
+    is_mailed_with_another,
+    owner_calendar,
+    series_bookings,
+    series_email,
+)
 from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
 from deskraft.node.delivery.transports.smtp import ATTEMPT_SECONDS, MailServer
 from deskraft.node.replica import UnavailableError
@@ -42,13 +52,9 @@ from deskraft.statemachine.accounts.password_recovery.model import AddressReplac
 from deskraft.statemachine.accounts.registration.model import Invited
 from deskraft.statemachine.accounts.tokens.model import TokenMade
 from deskraft.statemachine.accounts.users.model import PasswordChanged, PasswordReset
-from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.assignments.model import AssignmentChanged
-from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
-from deskraft.statemachine.booking.checkin.model import BookingReleased
-from deskraft.statemachine.booking.moves.model import BookingMoved
-from deskraft.statemachine.booking.rooms.model import AttendeeNotified
-from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.rooms.model import AttendeeReminded, InvitationDue
 from deskraft.statemachine.delivery.notifications.model import (
     BookingReminded,
     ColleagueBooked,
@@ -61,10 +67,6 @@ from deskraft.statemachine.delivery.sinks.model import EventPosition, Sink
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.state import State
 
-_CHANGING = (
-    SeatBooked, BookingRequested, BookingApproved, BookingDeclined, WaiterPromoted, BookingMoved, BookingCancelled, BookingReleased,
-)  # fmt: skip
-"""Events after which a calendar has to show something else."""
 _COMPLETE = (
     AccountLapsing,
     Invited,
@@ -148,12 +150,13 @@ class MailTransport:
         booking: Booking | None = (
             None if isinstance(event, ColleagueBooked) else getattr(event, "booking", None)
         )
-        calendar = None
-        series = [_calendar_part(delivery, each) for each in series_bookings(event, delivery.state)]
-        if booking is not None and not series and isinstance(event, _CHANGING):
-            calendar = _calendar_part(delivery, booking)
-        if isinstance(event, AttendeeNotified):
-            calendar = meeting_calendar(event, delivery.state)
+        state = delivery.state
+        calendar = (
+            meeting_calendar(event, state)
+            if isinstance(event, InvitationEvent)
+            else owner_calendar(event, state)
+        )
+        series = None if booking is None else state.bookings.series_of(booking)
         if settings.user_id and not isinstance(event, _COMPLETE):
             email = mail_content.with_footer(email, cluster, self._page_url)
         return partial(
@@ -163,9 +166,9 @@ class MailTransport:
             settings.address,
             f"{delivery.event_id}.{event.at_ms}",
             delivery.now_ms,
-            thread="" if booking is None else f"booking.{booking.id}",
+            thread="" if booking is None else f"booking.{(series or booking).id}",
             calendar=calendar,
-            series=series,
+            is_invitee=booking is not None and settings.user_id != booking.user_id,
         )
 
     def _email(self, delivery: Delivery, settings: Notifications) -> MailContent | None:
@@ -176,9 +179,9 @@ class MailTransport:
                 return mail_content.with_code(settings.language, code, not_me_url)
             case Invited(invitation_id=invitation_id):
                 return self._invitation(delivery, invitation_id)
-            case AttendeeNotified() as event:
-                links = () if event.user_id else self._guest_links(event, settings.address)
-                return meeting_email(event, delivery.state, settings.language, *links)
+            case event if isinstance(event, MeetingEvent):
+                links = () if settings.user_id else self._guest_links(event, settings.address)
+                return meeting_email(event, delivery.state, settings.language, delivery.now_ms, *links)
             case AssignmentChanged() as event:
                 return assignment_email(event, delivery.state, settings.language)
             case ResetAsked(user_id=user_id):
@@ -226,15 +229,9 @@ class MailTransport:
     def _not_me_url(self, who: str, address: str) -> str:
         return f"{self._page_url}/not-me/{self._refusals.of(who, address)}" if self._page_url else ""
 
-    def _guest_links(self, event: AttendeeNotified, address: str) -> tuple[str, ...]:
+    def _guest_links(self, event: MeetingEvent, address: str) -> tuple[str, ...]:
         """Where a guest declines, and where they opt out."""
-        link = self._refusals.of(f"{event.booking.id}-{event.number}", address)
+        assert not isinstance(event, AttendeeReminded), "only members are reminded"
+        series = SERIES_MARK if isinstance(event, InvitationDue) and event.series_id else ""
+        link = self._refusals.of(f"{event.booking.id}-{event.number}{series}", address)
         return tuple(f"{self._page_url}/{path}/{link}" for path in ("decline", "not-me") if self._page_url)
-
-
-def _calendar_part(delivery: Delivery, booking: Booking) -> CalendarPart:
-    spaces = delivery.state.spaces
-    is_room = spaces.is_room(booking.space_id, booking.seat_id)
-    details = delivery.state.bookings.details.get(booking.id) if is_room else None
-    title = "" if details is None else details.subject
-    return CalendarPart(booking, spaces.by_id.get(booking.space_id), delivery.event.at_ms, is_room, title)

@@ -1,4 +1,4 @@
-"""The Web Push transport: sends reminders, and changes by others to a user's bookings, to each of the user's devices.
+"""The Web Push transport: sends reminders, and changes by others to a user's bookings and meetings, to each of the user's devices.
 
 Push services relay a message without being able to read it. They fail independently, so no failure affects the whole sink. A retry goes only
 to the devices that failed. The leader remembers them in memory, so after a failover all get the message again; its `tag` makes it replace
@@ -12,6 +12,7 @@ import asyncio
 import msgspec
 
 from deskraft.node.delivery.mail import content as mail_content
+from deskraft.node.delivery.mail.meetings import MeetingEvent, meeting_email
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.push_encryption import PushKeys, encrypted, to_bytes
 from deskraft.node.delivery.transports.webhook import PostFailedError, WebhookPoster
@@ -95,7 +96,9 @@ class PushTransport:
 
     def _message(self, delivery: Delivery, device: Device) -> bytes | None:
         event, state = delivery.event, delivery.state
-        if isinstance(event, BookingReminded):
+        if isinstance(event, MeetingEvent):
+            email = meeting_email(event, state, device.language, delivery.now_ms)
+        elif isinstance(event, BookingReminded):
             email = mail_content.reminding(event.booking, state, device.language, delivery.now_ms)
         else:
             email = mail_content.about(event, state, device.language)

@@ -49,7 +49,13 @@ from deskraft.statemachine.booking.checkin.model import (
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.passes.model import PassesChanged
-from deskraft.statemachine.booking.rooms.model import AttendeeDeclined, AttendeeNotified
+from deskraft.statemachine.booking.rooms.model import (
+    AttendeeAffected,
+    AttendeeDeclined,
+    AttendeeNotified,
+    AttendeeReminded,
+    InvitationDue,
+)
 from deskraft.statemachine.booking.waitlist.model import (
     WaiterPromoted,
     WaitingBegun,
@@ -169,6 +175,9 @@ EVERY_EVENT: tuple[Event, ...] = (
     AddressConfirmed("ann", AT_MS),
     ColleagueBooked(_BOOKING, "bob", 2, AT_MS),
     AttendeeNotified(_BOOKING, "bob", 1, "invited", AT_MS),
+    InvitationDue(_BOOKING, "bob", 1, "invited", AT_MS),
+    AttendeeReminded(_BOOKING, "bob", AT_MS),
+    AttendeeAffected(_BOOKING, "bob", 1, "closed", AT_MS),
     AttendeeDeclined(_BOOKING, "bob", 1, AT_MS),
     RequestsWaiting("hq", "bob", 3, AT_MS),
     MailTextSet("hq", "en", "confirmed", "root", AT_MS),

@@ -92,7 +92,7 @@ SHARES = (
     ),
     Share(
         "MAX_CODE_ROWS",
-        "A row for each email: `MAX_ADDRESSES_PER_DAY` and `MAX_GUEST_UPDATES_PER_DAY`",
+        "Rows for each recipient: `MAX_ADDRESSES_PER_DAY` and `MAX_RECIPIENTS_PER_DAY`",
         "They end within a day",
         _OWN_TESTS + "test_moved_meetings_do_not_fill_the_mail_counters",
     ),
@@ -144,7 +144,8 @@ SHARES = (
 NO_SHARE = {
     "FEED_EVENTS_KEPT": "A stream or sink that is this far behind misses the oldest events, whoever caused the newer ones",
     "MAX_EXPENDABLE_RECORDS": "The security log loses the oldest records of `overflow` or `anonymous`; the other chains lose none",
-    "MAX_CODES_PER_ADDRESS": "The mailbox gets no more codes or guest invitations that day",
+    "MAX_CODES_PER_ADDRESS": "The mailbox gets no more codes that day",
+    "MAX_INVITATIONS_PER_MAILBOX": "The guest gets no more invitations that day. One account can send a quarter of them",
     "MAX_CODES_PER_NETWORK": "Others at that client address get no codes or reset links that day. Requests without a log-in can use all of it",
     "MAX_DECLINED": "The oldest opt-outs end early. One account needs about 100 days of emails to its own mailboxes for that",
     "approval.MAX_REQUESTS_SHOWN": "Staff see later requests only after they have answered these",
@@ -168,7 +169,7 @@ NOT_SHARED = {
     "of one account, or of something that it owns": """
         MAX_KEYS_PER_SCOPE REFUSALS_KEPT_PER_SCOPE RECOVERY_CODES FREE_WRONG_CODES MAX_TOKEN_SCOPES MAX_TOKEN_SPACES MAX_COMING_RELEASES
         MAX_RELEASES MAX_FAVOURITES MAX_DEVICES MAX_DEPUTIES MAX_COLLEAGUES RECORDS_PER_USER_AND_DAY MAX_STEPS_PER_BOOKING MAX_ATTENDEES
-        MAX_ADDRESSES_PER_DAY MAX_GUEST_UPDATES_PER_DAY MAX_DECLINED_SEATS newest.MAX_USER_BYTES availability.MAX_PERSONAL_BYTES
+        MAX_ADDRESSES_PER_DAY MAX_RECIPIENTS_PER_DAY MAX_DECLINED_SEATS newest.MAX_USER_BYTES availability.MAX_PERSONAL_BYTES
         aiohttp_server.MAX_QUEUED_BYTES proposals.MAX_ACCOUNT_BATCH proposals.MAX_BUSY_OUTCOMES command_costs.MAX_WINDOW
     """,
     "filled only by administrators, staff or the cluster": """

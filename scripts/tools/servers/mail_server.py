@@ -38,8 +38,8 @@ class Received:
         return text.replace("\r\n", "\n")
 
     @property
-    def event(self) -> Any:
-        """The `VEVENT` of the calendar part, read by somebody else's parser; both copies must be the same."""
+    def calendar(self) -> Any:
+        """The calendar part, read by somebody else's parser; both copies must be the same."""
         parts = [
             part.get_payload(decode=True)
             for part in self.message.walk()
@@ -48,10 +48,16 @@ class Received:
         assert len(parts) == 2 and parts[0] == parts[1]
         assert isinstance(parts[0], bytes)
         calendar = icalendar.Calendar.from_ical(parts[0])
-        (event,) = calendar.walk("VEVENT")
-        assert not calendar.errors and not event.errors
+        assert not any(component.errors for component in calendar.walk())
         (inline,) = [each for each in self.message.walk() if each.get_content_type() == "text/calendar"]
         assert inline.get_param("method") == calendar["METHOD"]
+        return calendar
+
+    @property
+    def event(self) -> Any:
+        """The only `VEVENT` of the calendar part, with its `METHOD`."""
+        calendar = self.calendar
+        (event,) = calendar.walk("VEVENT")
         event["METHOD"] = calendar["METHOD"]
         return event
 

@@ -18,6 +18,7 @@ from deskraft.statemachine.booking.bookings.model import (
 )
 from deskraft.statemachine.booking.bookings.quota_totals import QuotaTotals
 from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.rooms.model import SeriesCalendar
 from deskraft.statemachine.booking.rooms.store import MeetingStore
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.keys import day_name, days_of
@@ -63,6 +64,7 @@ class BookingStore:
         self.by_id: dict[str, Booking] = {}
         self.steps: Pages[BookingChange] = Pages()  # of all histories, in the order of the log
         self.series: dict[str, Series] = {}
+        self.calendars: dict[str, SeriesCalendar] = {}  # by series
         self.details: dict[str, BookingDetails] = {}  # by booking; only where something was written
         # Derived from here on.
         self.ids: SplicedPages[str] = SplicedPages()  # in the order in which they came
@@ -477,6 +479,7 @@ class BookingStore:
     def remove_series(self, series: Series) -> None:
         """Drop an archived series."""
         del self.series[series.id]
+        self.calendars.pop(series.id, None)
         self.series_list.purge(series)
         self.series_by_user[series.user_id].remove(series)
         if not self.series_by_user[series.user_id]:
@@ -487,6 +490,7 @@ class BookingStore:
         self._meter.charge(len(self.series_by_user.get(user_id, ())))
         for series in self.series_by_user.pop(user_id, ()):
             del self.series[series.id]
+            self.calendars.pop(series.id, None)
             self.series_list.purge(series)
 
 

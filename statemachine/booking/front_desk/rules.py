@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.bookings.cancellation import booking_for, not
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingDetails
 from deskraft.statemachine.booking.checkin import rules as checkin
 from deskraft.statemachine.booking.front_desk.model import BookFor, BookingNoted, WriteNote
+from deskraft.statemachine.booking.rooms.invitations import queue_for_owner
 from deskraft.statemachine.limits import MAX_GUEST_CHARS, MAX_NOTE_CHARS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Envelope
@@ -104,6 +105,8 @@ def write_note(tables: Tables, context: ApplyContext, envelope: Envelope, comman
         tables.bookings.put_details(after)
         position = context.record(BookingNoted(booking, user_id, context.now_ms))
         audit.record_for_another(tables, context, position, user_id, "booking-noted", booking)
+        if after.subject != before.subject:
+            queue_for_owner(tables, context, booking)
     return Outcome("ok", context.index, position, booking)
 
 

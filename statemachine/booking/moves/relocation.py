@@ -22,7 +22,6 @@ from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import (
     Alternative,
     Booking,
-    BookingAffected,
     BookingStatus,
     BookSeat,
     HistoryEntryKind,
@@ -31,6 +30,8 @@ from deskraft.statemachine.booking.bookings.placement import is_retired, notify_
 from deskraft.statemachine.booking.lost_time import is_disrupted
 from deskraft.statemachine.booking.moves.model import BookingMoved, Cause
 from deskraft.statemachine.booking.passes.charging import charge_change, note_affected
+from deskraft.statemachine.booking.rooms.alerts import record_affected
+from deskraft.statemachine.booking.rooms.notices import reopen_declines
 from deskraft.statemachine.booking.waitlist.rules import offer_places, serve_again
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces import pending as pending_changes
@@ -89,6 +90,8 @@ def relocate(
         tables.notifications.remind(booking, context.now_ms)
         if not cause:
             notify_colleagues(tables, context, booking)
+    if before.start_cell != booking.start_cell:
+        reopen_declines(tables, context, booking)
     if before.user_id == GUEST:
         tables.bookings.keep_guest(booking.id, booking.end_cell * CELL_MS)
     history.note(tables, context, before, booking, _STEPS[cause], by_user_id, reason)
@@ -96,7 +99,7 @@ def relocate(
     event = BookingMoved(booking, before, by_user_id, context.now_ms, cause, reason, besides, kept)
     position = context.record(event)
     if cause == "declined" and (closed or _is_unavailable(tables, place)):
-        context.record(BookingAffected(booking, "", context.now_ms))
+        record_affected(tables, context, booking, "")
     if booking.id in tables.passes.payments and is_disrupted(tables, booking, context.now_ms):
         note_affected(tables, booking, context.now_ms)
     offer_places(tables, context, (place_of(before), *besides))

@@ -21,10 +21,30 @@ class Invitee(Record, frozen=True):
     email: str = ""
 
 
+class SeriesDate(Record, frozen=True):
+    """A booking as a date of its series; `position` is its index in `Series.booking_ids`."""
+
+    series_id: str
+    position: int
+
+
+class SeriesCalendar(Record, frozen=True):
+    """The one calendar entry of a series. It recurs at the local time of day and the place of `pattern`; other dates are exceptions.
+
+    `includes_owner` is false for a series from before version 4, whose owner was sent an entry for each date.
+    """
+
+    series_id: str
+    timezone: str
+    pattern: Alternative
+    includes_owner: bool
+
+
 class Attendee(Record, frozen=True):
     """Somebody on a meeting's list. A removed guest stays while a cancellation may have to be mailed.
 
-    `mailed`: the guest was sent an invitation, and no cancellation since. `withheld`: the latest mail to them was not allowed.
+    `mailed`: the guest was sent an invitation that the organiser has not cancelled. `withheld`: the latest mail to them was not allowed.
+    With `series`, their calendar has this date as a part of the series, and not as an entry of its own.
     """
 
     number: int  # unique within the meeting, and never reused
@@ -34,6 +54,7 @@ class Attendee(Record, frozen=True):
     status: AttendeeStatus = "invited"
     mailed: bool = False
     withheld: bool = False
+    series: SeriesDate | None = None
 
 
 class Announced(Record, frozen=True):
@@ -57,6 +78,9 @@ class Meeting(Record, frozen=True):
     announced: Announced
     forget_at_ms: int
     changed_ms: int = 0  # not 0: the booking has changed, and the attendees have not been notified yet
+    remind_at_ms: int = 0  # of the next attendee; 0: none
+    closed: bool = False  # the room has become unavailable, and the attendees have not been notified yet
+    closure_reason: str = ""
 
     @property
     def headcount(self) -> int:
@@ -70,6 +94,29 @@ class Meeting(Record, frozen=True):
     def numbered(self, number: int) -> Attendee | None:
         """The attendee with this number."""
         return next((each for each in self.attendees if each.number == number), None)
+
+
+class PendingInvitation(Record, frozen=True):
+    """What one recipient has not been sent yet about a meeting or a series. A guest is the attendee `number` of `booking_id`.
+
+    `new`, `changed` and `cancelled` have a bit for each date, by its position. `pattern` is the series' as the recipient has it.
+    `declined`: they caused all of it by declining. `counter` counts the organiser's emails to them, of which `burst` go at once.
+    """
+
+    key: str
+    booking_id: str
+    user_id: str
+    number: int
+    series_id: str
+    pattern: Alternative | None
+    counter: str
+    burst: int
+    new: int = 0
+    changed: int = 0
+    cancelled: int = 0
+    declined: bool = True
+    title_checksum: int = 0  # at the last notice
+    due_ms: int = 0
 
 
 class Invitations(Record, frozen=True):
@@ -125,6 +172,43 @@ class AttendeeNotified(Record, frozen=True, tag="attendee-notified"):
     number: int
     notice: Notice
     at_ms: int
+    merged: bool = False  # an `InvitationDue` carries its email
+
+
+class InvitationDue(Record, frozen=True, tag="invitation-due"):
+    """A participant is due one email about a meeting or a series, for all changes since their last one. A guest has no `user_id`.
+
+    In the record, the fields are those of `PendingInvitation`, and `dates` has the bits of the dates that `notice` is about.
+    """
+
+    booking: Booking
+    user_id: str
+    number: int
+    notice: Notice
+    at_ms: int
+    series_id: str = ""
+    dates: int = 1
+    pattern: Alternative | None = None
+    declined: bool = False
+    title_checksum: int = 0
+
+
+class AttendeeReminded(Record, frozen=True, tag="attendee-reminded"):
+    """A meeting is about to begin; emitted for an attendee at the lead time that they chose."""
+
+    booking: Booking
+    user_id: str
+    at_ms: int
+
+
+class AttendeeAffected(Record, frozen=True, tag="attendee-affected"):
+    """A meeting's room is closed, out of service or too small, and the booking was kept. For one attendee; a guest has no `user_id`."""
+
+    booking: Booking
+    user_id: str
+    number: int
+    reason: str
+    at_ms: int
 
 
 class AttendeeDeclined(Record, frozen=True, tag="attendee-declined"):
@@ -137,7 +221,9 @@ class AttendeeDeclined(Record, frozen=True, tag="attendee-declined"):
     user_id: str
     number: int
     at_ms: int
+    others: int = 0  # further dates of the series that were declined with this one
+    merged: bool = False  # it is one of those
 
 
 RoomCommand = BookRoom | SetAttendees | DeclineMeeting | DeclineAsGuest
-RoomEvent = AttendeeNotified | AttendeeDeclined
+RoomEvent = AttendeeNotified | InvitationDue | AttendeeReminded | AttendeeAffected | AttendeeDeclined

@@ -1,46 +1,40 @@
 """Notifies attendees, and deletes the list of a meeting when it is no longer needed.
 
-**Guests' addresses are not confirmed**, so an invitation or an update counts against the limits of `address_consent` for the mailbox, the
-organiser and the network, and obeys an opt-out. A mail that is not allowed is withheld, and the list shows that. One cancellation may
-follow each invitation without counting: it takes the meeting out of the guest's calendar.
+Each attendee gets an event for each date. `invitations.py` merges them into emails, and `guest_limits.py` decides which guests may be
+invited by email. Only those get updates and a cancellation, and always do, unless they opt out.
 
 **The list** is deleted GUEST_KEPT_MS after the booking, like the name of a guest at a desk; only then can the booking be archived.
 """
 
 from __future__ import annotations
 
-from zlib import crc32
-
 from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
-from deskraft.statemachine.booking.policies import DAY_MS, is_staff
+from deskraft.statemachine.booking.policies import DAY_MS
+from deskraft.statemachine.booking.rooms import alerts, guest_limits, invitations
+from deskraft.statemachine.booking.rooms.invitations import INVITATIONS_VERSION
+from deskraft.statemachine.booking.rooms.limits import held_capacity
 from deskraft.statemachine.booking.rooms.model import Announced, Attendee, AttendeeNotified, Meeting, Notice
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.limits import (
     ERASED_MEETINGS_PER_ENTRY,
     GUEST_KEPT_MS,
-    MAX_ADDRESSES_PER_DAY,
-    MAX_GUEST_UPDATES_PER_DAY,
     ORPHANED_MEETING_KEPT_MS,
 )
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.registry import timer_handler
-from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import MEETING_DUE
 
 ATTENDEE_WORK = 2  # of storing one
-MAIL_WORK = 20  # of checking and counting a mail to a guest
 
 
 def announced(tables: Tables, booking: Booking) -> Announced:
     """What attendees are told of a booking."""
-    details = tables.bookings.details.get(booking.id)
-    title = "" if details is None else details.subject
-    return Announced(place_of(booking), booking.status, crc32(title.encode(errors="replace")))
+    return Announced(place_of(booking), booking.status, invitations.title_checksum(tables, booking))
 
 
 def forget_at_ms(booking: Booking) -> int:
@@ -53,7 +47,8 @@ def store(tables: Tables, context: ApplyContext, meeting: Meeting) -> None:
     """Store a meeting, and mark its organiser's views as changed."""
     context.work += ATTENDEE_WORK * len(meeting.attendees)
     organiser_id = tables.bookings.by_id[meeting.booking_id].user_id
-    tables.meetings.put(meeting, organiser_id)
+    remind_at_ms = alerts.next_reminder_ms(tables, context, meeting)
+    tables.meetings.put(replace(meeting, remind_at_ms=remind_at_ms), organiser_id)
     tables.changes.note(organiser_id)
 
 
@@ -66,66 +61,95 @@ def notify(
     sender_id: str = "",
     network: str = "",
 ) -> Attendee:
-    """Emit a notice to one attendee, if they can get it. Returns the attendee as it leaves them."""
+    """Emit a notice to one attendee, if they can get it. Returns the attendee as it leaves them.
+
+    `sender_id` is given by a command that names the attendee; only such a command can invite a guest by email.
+    """
+    is_merged = tables.version >= INVITATIONS_VERSION
     if not attendee.user_id:
         if not attendee.email or (notice == "cancelled" and not attendee.mailed):
             return attendee
-        if notice != "cancelled" and not _count_mail(
-            tables, context, booking, sender_id, attendee.email, network
-        ):
+        may_mail = _may_mail_guest if is_merged else _may_mail_guest_in_version_3
+        if notice != "cancelled" and not may_mail(tables, context, booking, attendee, sender_id, network):
             return replace(attendee, withheld=True)
         notice = notice if attendee.mailed else "invited"
-        attendee = replace(attendee, mailed=notice != "cancelled", withheld=False)
+        may_return = is_merged and attendee.status == "declined"
+        attendee = replace(attendee, mailed=notice != "cancelled" or may_return, withheld=False)
     # With this revision, so that a calendar takes each notice as newer than the last.
     shown = replace(booking, revision=context.revision)
-    context.record(AttendeeNotified(shown, attendee.user_id, attendee.number, notice, context.now_ms))
+    context.record(
+        AttendeeNotified(shown, attendee.user_id, attendee.number, notice, context.now_ms, is_merged)
+    )
+    if is_merged:
+        invitations.queue(tables, context, booking, attendee, notice)
     return attendee
 
 
-def _count_mail(
-    tables: Tables, context: ApplyContext, booking: Booking, sender_id: str, address: str, network: str
+def _may_mail_guest(
+    tables: Tables, context: ApplyContext, booking: Booking, guest: Attendee, sender_id: str, network: str
 ) -> bool:
-    """Count a mail to a guest, unless it is not allowed. Staff invites for many, so it has no limit of its own."""
-    context.work += MAIL_WORK
-    now_ms = context.now_ms
-    limited = sender_id and not is_staff(tables, sender_id, booking.space_id)
-    sender = address_consent.mailbox_of(f"{sender_id}@") if limited else ""
-    limit = MAX_ADDRESSES_PER_DAY
-    if not sender_id and tables.version >= SHARES_VERSION:  # an update, which may add a row for each guest
-        sender, limit = address_consent.mailbox_of(f"{booking.user_id}@updates"), MAX_GUEST_UPDATES_PER_DAY
-    if address_consent.check_can_mail(tables, "", address, network, now_ms) is not None:
+    context.work += guest_limits.MAIL_WORK
+    if address_consent.has_declined(tables, guest.email):
         return False
-    if address_consent.spent_until_ms(tables, sender, limit, now_ms):
-        return False
-    address_consent.count(tables, address, network, now_ms)
-    address_consent.count_key(tables, sender, now_ms)
-    return True
+    if guest.mailed or not sender_id:
+        return guest.mailed
+    is_email_pending = invitations.pending_key(booking, guest) in tables.invitations.pending
+    return is_email_pending or guest_limits.count_invitation(
+        tables, context, booking, sender_id, guest.email, network
+    )
+
+
+def _may_mail_guest_in_version_3(
+    tables: Tables, context: ApplyContext, booking: Booking, guest: Attendee, sender_id: str, network: str
+) -> bool:
+    return guest_limits.count_mail_in_version_3(tables, context, booking, sender_id, guest.email, network)
+
+
+def reopen_declines(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Call after a booking got another start: those who declined the old time are invited again, as far as the room holds them."""
+    meeting = tables.meetings.by_booking.get(booking.id)
+    if meeting is None or tables.version < INVITATIONS_VERSION:
+        return
+    context.work += len(meeting.attendees) // 2
+    declined = [attendee.number for attendee in meeting.attendees if attendee.status == "declined"]
+    if declined and (numbers := set(declined[: max(0, held_capacity(tables, booking) - meeting.headcount)])):
+        attendees = tuple(
+            replace(attendee, status="invited") if attendee.number in numbers else attendee
+            for attendee in meeting.attendees
+        )
+        store(tables, context, replace(meeting, attendees=attendees))
 
 
 @timer_handler(MEETING_DUE)
 def on_timer(tables: Tables, context: ApplyContext, booking_id: str) -> None:
-    """Announce a change of the booking, or delete its list."""
+    """Announce a change of the booking, remind its attendees, or delete its list."""
     meeting, booking = tables.meetings.by_booking[booking_id], tables.bookings.by_id[booking_id]
     if meeting.changed_ms:
         announce(tables, context, booking_id)
         return
     context.work += ATTENDEE_WORK * len(meeting.attendees)
+    if meeting.remind_at_ms:
+        alerts.remind(tables, context, booking, meeting)
+        return
     tables.meetings.drop(booking_id)
     tables.changes.note(booking.user_id)
     tables.accounts.note_forgotten_guests(context.now_ms)
 
 
 def announce(tables: Tables, context: ApplyContext, booking_id: str) -> None:
-    """Notify the attendees of what has changed since they last heard. Guests never see the title, so they hear nothing of a new one."""
+    """Notify the attendees of what has changed since they last heard. Before version 4, guests did not see the title."""
     meeting, booking = tables.meetings.by_booking[booking_id], tables.bookings.by_id[booking_id]
     before, now = meeting.announced, announced(tables, booking)
     attendees = list(meeting.attendees)
     if before != now and before.status in LIVE and booking.end_cell * CELL_MS > context.now_ms:
         notice: Notice = "updated" if booking.status in LIVE else "cancelled"
         only_title = (before.place, before.status) == (now.place, now.status)
+        skips_guests = only_title and tables.version < INVITATIONS_VERSION
         for at, each in enumerate(attendees):
-            if each.status == "invited" and (each.user_id or not only_title):
+            if each.status == "invited" and (each.user_id or not skips_guests):
                 attendees[at] = notify(tables, context, booking, each, notice)
+    if meeting.closed and booking.status in LIVE:
+        alerts.announce_closure(context, booking, meeting)
     purge_ms = forget_at_ms(booking)
     if booking.user_id == ERASED:
         # Only what is needed to mail the cancellations stays, and briefly.
@@ -138,7 +162,7 @@ def announce(tables: Tables, context: ApplyContext, booking_id: str) -> None:
         purge_ms = context.now_ms + (ORPHANED_MEETING_KEPT_MS if attendees else 0)
         tables.accounts.note_forgotten_guests(context.now_ms)
     meeting = replace(meeting, attendees=tuple(attendees), announced=now, forget_at_ms=purge_ms, changed_ms=0)
-    store(tables, context, meeting)
+    store(tables, context, replace(meeting, closed=False, closure_reason=""))
 
 
 def erase_attendee(tables: Tables, context: ApplyContext, user_id: str) -> None:

@@ -21,6 +21,7 @@ from deskraft.statemachine.booking.front_desk.rules import book_for
 from deskraft.statemachine.booking.hidden_seats import conceal
 from deskraft.statemachine.booking.policies import may_act_for
 from deskraft.statemachine.booking.rooms import notices, quotas
+from deskraft.statemachine.booking.rooms.invitations import series_date
 from deskraft.statemachine.booking.rooms.limits import capacity_of, held_capacity
 from deskraft.statemachine.booking.rooms.model import (
     Attendee,
@@ -31,6 +32,7 @@ from deskraft.statemachine.booking.rooms.model import (
     Invitations,
     Invitee,
     Meeting,
+    SeriesDate,
     SetAttendees,
 )
 from deskraft.statemachine.delivery.address_consent.rules import is_address
@@ -136,6 +138,14 @@ def refusal_of_lists(
     return None
 
 
+def all_have_list(tables: Tables, bookings: Sequence[Booking], invitations: Invitations) -> bool:
+    """Whether each of the bookings lists exactly these people."""
+    identities = set(map(identity_of, invitations.invitees))
+    return all(
+        _listed(tables.meetings.by_booking.get(booking.id)).keys() == identities for booking in bookings
+    )
+
+
 def replace_list(
     tables: Tables, context: ApplyContext, booking: Booking, invitations: Invitations, actor_id: str
 ) -> Booking:
@@ -150,7 +160,7 @@ def replace_list(
     audit.record_for_another(tables, context, position, actor_id, "booking-noted", booking)
     if meeting is not None:
         notices.announce(tables, context, booking.id)
-    invite(tables, context, booking, invitations, actor_id)
+    invite(tables, context, booking, invitations, actor_id, series_date(tables, booking))
     return booking
 
 
@@ -188,9 +198,10 @@ def _decline(
     dates = [(date, invitee) for date, invitee in dates if invitee.status == "invited"]
     if dates and not series and (fault := _check_not_over(context, booking)) is not None:
         return context.refuse(fault)
-    for date, invitee in dates:
+    for count, (date, invitee) in enumerate(dates):
         declined_booking = tables.bookings.by_id[date.booking_id]
-        context.record(AttendeeDeclined(declined_booking, invitee.user_id, invitee.number, context.now_ms))
+        event = AttendeeDeclined(declined_booking, invitee.user_id, invitee.number, context.now_ms)
+        context.record(replace(event, merged=True) if count else replace(event, others=len(dates) - 1))
         declined = notices.notify(
             tables, context, declined_booking, replace(invitee, status="declined"), "cancelled"
         )
@@ -284,7 +295,12 @@ def _check_invitees(
 
 
 def invite(
-    tables: Tables, context: ApplyContext, booking: Booking, invitations: Invitations, actor_id: str
+    tables: Tables,
+    context: ApplyContext,
+    booking: Booking,
+    invitations: Invitations,
+    actor_id: str,
+    date: SeriesDate | None = None,
 ) -> None:
     """Make the valid invitees the booking's list, and notify whoever joins or leaves it."""
     before = tables.meetings.by_booking.get(booking.id)
@@ -295,9 +311,10 @@ def invite(
         sender = actor_id, invitations.network
         if attendee is None:
             number += 1
-            attendee = Attendee(number, invitee.user_id, invitee.name, invitee.email)
+            attendee = Attendee(number, invitee.user_id, invitee.name, invitee.email, series=date)
             attendee = notices.notify(tables, context, booking, attendee, "invited", *sender)
         elif attendee.withheld and attendee.status == "invited":
+            attendee = attendee if attendee.mailed else replace(attendee, series=date)
             attendee = notices.notify(tables, context, booking, attendee, "updated", *sender)
         attendees.append(replace(attendee, name=invitee.name))
     removed = [] if before is None else [each for each in before.attendees if each.status == "removed"]
@@ -319,9 +336,9 @@ def _remove(
 ) -> list[Attendee]:
     """Notify those who are taken off the list. Returns the guests whose address is still needed for that."""
     kept = []
-    for each in leaving:
-        if each.status == "invited":
-            notified = notices.notify(tables, context, booking, each, "cancelled")
-            if each.mailed:
-                kept.append(replace(notified, name="", status="removed"))
+    for attendee in leaving:
+        if attendee.status == "invited":
+            notices.notify(tables, context, booking, attendee, "cancelled")
+        if attendee.mailed:
+            kept.append(replace(attendee, name="", status="removed", mailed=False, withheld=False))
     return kept

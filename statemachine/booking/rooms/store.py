@@ -31,7 +31,7 @@ class Usage:
 
 
 class MeetingStore:
-    """Each meeting has one timer: for notifying its attendees of a change, or else for deleting it."""
+    """Each meeting has one timer: for notifying its attendees of a change, or else for reminding them, or else for deleting it."""
 
     def __init__(self, timers: Timers, statuses: Mapping[str, AccountStatus]) -> None:
         self._timers = timers
@@ -63,6 +63,16 @@ class MeetingStore:
         self._unindex(self.by_booking.pop(booking_id))
         del self.organisers[booking_id]
         self._timers.cancel(MEETING_DUE + booking_id)
+
+    def set_reminder(self, booking_id: str, remind_at_ms: int) -> None:
+        """Change only when the next attendee is reminded."""
+        self.by_booking[booking_id] = replace(self.by_booking[booking_id], remind_at_ms=remind_at_ms)
+        self._set_timer(self.by_booking[booking_id])
+
+    def note_closure(self, booking: Booking, reason: str) -> None:
+        """The room of a meeting has become unavailable. Its timer becomes due at once."""
+        self.by_booking[booking.id] = replace(self.by_booking[booking.id], closed=True, closure_reason=reason)
+        self.note_change(booking)
 
     def note_change(self, booking: Booking) -> None:
         """The booking of a meeting was replaced. Its timer becomes due at once, so a closure of many rooms costs no more than one of desks."""
@@ -103,7 +113,8 @@ class MeetingStore:
             self.blocked.discard(organiser_id)
 
     def _set_timer(self, meeting: Meeting) -> None:
-        self._timers.set(MEETING_DUE + meeting.booking_id, meeting.changed_ms or meeting.forget_at_ms)
+        due_ms = meeting.changed_ms or meeting.remind_at_ms or meeting.forget_at_ms
+        self._timers.set(MEETING_DUE + meeting.booking_id, due_ms)
 
     def _unindex(self, meeting: Meeting) -> None:
         self._count(meeting, -1)

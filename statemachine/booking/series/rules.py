@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import decision, on_behalf, policies
+from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.approval.rules import decide_request
 from deskraft.statemachine.booking.baskets.model import BasketResult, ItemResult
@@ -40,7 +41,9 @@ from deskraft.statemachine.booking.front_desk.model import WriteNote
 from deskraft.statemachine.booking.front_desk.rules import write_note
 from deskraft.statemachine.booking.moves import rules as moves
 from deskraft.statemachine.booking.offers import alternatives_to
+from deskraft.statemachine.booking.rooms import invitations as emails
 from deskraft.statemachine.booking.rooms import rules as rooms
+from deskraft.statemachine.booking.rooms.model import SeriesDate
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
     BookSeries,
@@ -123,11 +126,17 @@ def book_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         if not any(each.booking for each in results):
             return refusal_of_several(context, results)
     made = tuple(each.booking.id for each in results if each.booking is not None)
-    for booking_id in made:
+    is_one_entry = tables.version >= emails.INVITATIONS_VERSION
+    if is_one_entry:
+        emails.start_series(tables, command.series_id, tables.bookings.by_id[made[0]], includes_owner=True)
+    for position, booking_id in enumerate(made):
         if command.subject:
             tables.bookings.put_details(BookingDetails(booking_id, "", subject=command.subject))
         if command.invitations is not None:
-            rooms.invite(tables, context, tables.bookings.by_id[booking_id], command.invitations, user_id)
+            date = SeriesDate(command.series_id, position) if is_one_entry else None
+            rooms.invite(
+                tables, context, tables.bookings.by_id[booking_id], command.invitations, user_id, date
+            )
     revision = f"{context.index}.{len(context.events) - 1}"
     tables.bookings.add_series(
         Series(command.series_id, owner_id, command.rule, made, context.now_ms, revision)
@@ -229,11 +238,14 @@ def change_series(
         if (refusal := rooms.refusal_of_lists(tables, context, bookings, invitations)) is not None:
             return refusal
     position = len(context.events)
+    has_new_list = invitations is not None and not rooms.all_have_list(tables, bookings, invitations)
     for booking in bookings:
-        if command.subject is not None:
-            write_note(tables, context, envelope, WriteNote(booking.id, None, command.subject))
         if invitations is not None:
-            rooms.replace_list(tables, context, tables.bookings.by_id[booking.id], invitations, user_id)
+            rooms.replace_list(tables, context, booking, invitations, user_id)
+        if command.subject is not None:  # second, so that those who leave are not sent the new title
+            write_note(tables, context, envelope, WriteNote(booking.id, None, command.subject))
+    for booking in bookings if has_new_list else ():
+        emails.queue_for_all(tables, context, booking)
     return Outcome("ok", context.index, position)
 
 
@@ -329,6 +341,7 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
             results.append(ItemResult(outcome.code, booking, outcome.alternatives))
     if not any(each.code == "ok" for each in results):
         return refusal_of_several(context, results)
+    _move_calendar_entry(tables, context, series, vacated)
     if tables.version >= policies.DECISION_VERSION:
         results = [
             _with_alternatives(tables, context, user_id, move.want, series.user_id, result)
@@ -338,6 +351,20 @@ def move_series(tables: Tables, context: ApplyContext, envelope: Envelope, comma
         ]
     position = len(context.events) - (len(context.events) > first)
     return Outcome("ok", context.index, position, BasketResult(tuple(results)))
+
+
+def _move_calendar_entry(
+    tables: Tables, context: ApplyContext, series: Series, before: list[Booking]
+) -> None:
+    """If every upcoming date has moved, the series recurs at the new time. Each recipient is then sent it again, and so has the same."""
+    calendar = tables.bookings.calendars.get(series.id)
+    if calendar is None:
+        return
+    moved = {booking.id for booking in before if tables.bookings.by_id[booking.id] != booking}
+    remaining = remaining_bookings(tables, series, "", context.now_ms)
+    upcoming = [booking for booking in remaining if booking.start_cell * CELL_MS > context.now_ms]
+    if upcoming and all(booking.id in moved for booking in upcoming):
+        tables.bookings.calendars[series.id] = replace(calendar, pattern=place_of(upcoming[0]))
 
 
 def _is_owed_to_waitlist(

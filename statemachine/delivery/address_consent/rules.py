@@ -54,6 +54,11 @@ def mailbox_of(address: str) -> str:
     return blake2b(plain.encode(), digest_size=_HASH_BYTES, person=b"deskraft.mailbox").hexdigest()
 
 
+def counter_key(*parts: str) -> str:
+    """A key for a daily counter that does not reveal its parts."""
+    return blake2b("\n".join(parts).encode(), digest_size=_HASH_BYTES, person=b"deskraft.counter").hexdigest()
+
+
 def is_address(text: str) -> bool:
     """Whether a node may have taken this for an address of mail."""
     name, at, domain = text.rpartition("@")
@@ -86,6 +91,12 @@ def check_can_mail(tables: Tables, user_id: str, address: str, network: str, now
     if len(tables.notifications.codes_asked) >= MAX_CODE_ROWS:
         return Violation("too-many-notifications", 0)
     return None
+
+
+def counted(tables: Tables, key: str) -> CodesAsked | None:
+    """The counter of a key, unless its day is over."""
+    counter = tables.notifications.codes_asked.get(key)
+    return None if counter is None or tables.is_expired(_count_ends_ms(counter)) else counter
 
 
 def spent_until_ms(tables: Tables, key: str, limit: int, now_ms: int) -> int:

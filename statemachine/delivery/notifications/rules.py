@@ -30,7 +30,15 @@ from deskraft.statemachine.booking.bookings.model import BookingAffected, Bookin
 from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.policies import is_staff, tends_some_desk
-from deskraft.statemachine.booking.rooms.model import AttendeeNotified, Notice
+from deskraft.statemachine.booking.rooms.alerts import reschedule_reminders
+from deskraft.statemachine.booking.rooms.model import (
+    AttendeeAffected,
+    AttendeeDeclined,
+    AttendeeNotified,
+    AttendeeReminded,
+    InvitationDue,
+    Notice,
+)
 from deskraft.statemachine.booking.waitlist.model import WaiterPromoted
 from deskraft.statemachine.budget import BOUNDED_VERSION, METERED_VERSION
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
@@ -71,6 +79,7 @@ _KINDS: dict[type, MailKind] = {
     BookingMoved: "moved",
     BookingCancelled: "cancelled",
     BookingDeclined: "cancelled",
+    AttendeeDeclined: "cancelled",
     BookingReleased: "released",
     BookingAffected: "affected",
     WaiterPromoted: "promoted",
@@ -139,6 +148,7 @@ def set_notifications(
         tables.notifications.remind_all(
             [booking for booking in upcoming if booking.status == "confirmed"], context.now_ms
         )
+        reschedule_reminders(tables, context, user_id)
     position = context.record(NotificationsSet(user_id, requests, context.now_ms))
     if tables.version >= 2 and before.confirmed and before.address != command.address:
         context.record(AddressReplaced(user_id, before.address, before.language, context.now_ms))
@@ -216,8 +226,12 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
         if invitation is None or not invitation.address or tables.is_expired(invitation.expires_at_ms):
             return None
         return Notifications("", invitation.address, invitation.language, (), 0, False, 0, 0, "")
-    if isinstance(event, AttendeeNotified):
+    if isinstance(event, AttendeeNotified | AttendeeDeclined) and event.merged:
+        return None
+    if isinstance(event, AttendeeNotified | InvitationDue | AttendeeAffected):
         return _attendee(tables, place, event)
+    if isinstance(event, AttendeeReminded):
+        return _settings(tables, place, event.user_id)
     if isinstance(event, AssignmentChanged):
         return _holder(tables, place, event)
     if isinstance(event, AddressReplaced) and event.user_id != ERASED:
@@ -252,11 +266,14 @@ def addressee(tables: Tables, place: EventPosition, event: Event) -> Notificatio
     return settings if kind in settings.kinds else None
 
 
-def _attendee(tables: Tables, place: EventPosition, event: AttendeeNotified) -> Notifications | None:
+def _attendee(
+    tables: Tables, place: EventPosition, event: AttendeeNotified | InvitationDue | AttendeeAffected
+) -> Notifications | None:
     """A member hears of a meeting as of a booking of their own; a guest unless they have opted out meanwhile."""
     if event.user_id:
         settings = _settings(tables, place, event.user_id)
-        return settings if settings is not None and _NOTICES[event.notice] in settings.kinds else None
+        kind = "affected" if isinstance(event, AttendeeAffected) else _NOTICES[event.notice]
+        return settings if settings is not None and kind in settings.kinds else None
     meeting = tables.meetings.by_booking.get(event.booking.id)
     guest = None if meeting is None else meeting.numbered(event.number)
     if (
@@ -286,21 +303,36 @@ def _may_still_notify(
 
 
 def devices_to_notify(tables: Tables, place: EventPosition, event: Event) -> tuple[Device, ...]:
-    """The browsers to notify of a booking event: changes by others or by timers, and reminders. The user's own actions are not pushed; a
-    booking from the waitlist is announced once, as a promotion.
-    """
+    """The browsers to notify of a booking or meeting event: changes by others or by timers, and reminders."""
+    choices = tables.accounts.choices.get(_user_to_push(event))
+    devices = () if choices is None else choices.devices
+    return tuple(device for device in devices if _is_later(place, device.revision))
+
+
+def _user_to_push(event: Event) -> str:
+    """Empty if none. The user's own actions are not pushed; a booking from the waitlist is announced once, as a promotion."""
+    if isinstance(event, AttendeeNotified | AttendeeDeclined) and event.merged:
+        return ""
+    if isinstance(event, InvitationDue):
+        return "" if event.declined or event.user_id == event.booking.user_id else event.user_id
+    if isinstance(event, AttendeeReminded | AttendeeAffected):
+        return event.user_id
     if type(event) not in _KINDS and not isinstance(event, BookingReminded):
-        return ()
-    booking = event.booking  # type: ignore[union-attr]  # all of these have one
-    chosen = tables.accounts.choices.get(booking.user_id)
-    if chosen is None or not chosen.devices:
-        return ()
-    own = isinstance(event, SeatBooked | BookingRequested | BookingMoved | BookingCancelled)
+        return ""
+    owner_id: str = event.booking.user_id  # type: ignore[union-attr]  # all of these have a booking
     if isinstance(event, BookingMoved) and event.cause == "declined":
-        own = False  # without an actor, it lapsed
-    if own and event.by_user_id in ("", booking.user_id):  # type: ignore[union-attr]  # these four say who
-        return ()
-    return tuple(each for each in chosen.devices if _is_later(place, each.revision))
+        return owner_id  # without an actor, it lapsed
+    if isinstance(event, SeatBooked | BookingRequested | BookingMoved | BookingCancelled):
+        return "" if event.by_user_id in ("", owner_id) else owner_id
+    return owner_id
+
+
+def is_urgent(tables: Tables, event: Event) -> bool:
+    """Whether the event's mail has a code or link that its recipient has just requested, and is waiting for."""
+    if isinstance(event, Invited):
+        invitation = tables.registration.invitations.get(event.invitation_id)
+        return invitation is not None and not invitation.by_user_id
+    return isinstance(event, NotificationsSet | ResetAsked)
 
 
 def _is_later(place: EventPosition, revision: str) -> bool:

@@ -24,6 +24,7 @@ from deskraft.statemachine.booking.bookings.history import placed_at_ms, placing
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookingAffected
 from deskraft.statemachine.booking.passes.charging import note_affected
 from deskraft.statemachine.booking.rooms import limits as rooms
+from deskraft.statemachine.booking.rooms.alerts import record_affected
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.registry import timer_handler
@@ -107,7 +108,7 @@ def resume(tables: Tables, context: ApplyContext, revision: str) -> None:
                     _cancel(tables, context, change, booking)
                 elif fate == "keep":
                     note_affected(tables, booking, change.at_ms)
-                    context.record(BookingAffected(booking, change.reason, context.now_ms))
+                    record_affected(tables, context, booking, change.reason)
     tables.pending_changes.drop(revision)
 
 

@@ -30,11 +30,12 @@ from deskraft.statemachine.archive.sweep import start_retention
 from deskraft.statemachine.booking.approval.closures import mark_closed
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
-from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.passes.charging import note_affected
 from deskraft.statemachine.booking.passes.model import CHARGING_VERSION
 from deskraft.statemachine.booking.policies import is_policy_valid
 from deskraft.statemachine.booking.rooms import limits as rooms
+from deskraft.statemachine.booking.rooms.alerts import record_affected
 from deskraft.statemachine.booking.waitlist.refit import (
     are_windows_valid,
     offer_seats,
@@ -432,7 +433,7 @@ def resolve_affected(
             continue
         if consent.then == "keep":
             note_affected(tables, booking, context.now_ms)
-            context.record(BookingAffected(booking, consent.reason, context.now_ms))
+            record_affected(tables, context, booking, consent.reason)
         else:
             cancel_and_free(tables, context, booking, actor, consent.reason, revoked=True)
 

@@ -17,7 +17,8 @@ from deskraft.node.delivery.icalendar import uid_of
 from deskraft.node.delivery.localization import Language
 from deskraft.node.delivery.mail import content as mail_content
 from deskraft.node.delivery.mail.content import MailContent
-from deskraft.node.delivery.mail.mime import CalendarPart, Sender, html_of, mail_of, plain_of
+from deskraft.node.delivery.mail.itip import CalendarPart
+from deskraft.node.delivery.mail.mime import Sender, html_of, mail_of, plain_of
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import (

@@ -27,7 +27,9 @@ from deskraft.statemachine.delivery.notifications.model import (
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
+from scripts.tools.servers.calendar_client import CalendarClient
 from scripts.tools.servers.mail_server import MailServer, Received, mail_server
 from tests.statemachine.test_series import give_up, plan, shift
 
@@ -228,7 +230,12 @@ async def test_what_is_no_longer_wanted_is_done(post: Post) -> None:
     assert [each.has_event for each in post.server.received] == [False]
 
 
-async def test_a_series_is_one_mail(post: Post) -> None:
+async def upgrade(post: Post) -> None:
+    for version in range(2, VERSION + 1):
+        assert post.world.do(RaiseVersion(version)).ok
+
+
+async def test_a_series_of_an_earlier_version_is_changed_date_by_date(post: Post) -> None:
     await post.listens("ann")
     assert plan(post.world).ok
     (mail,) = await post.carry()
@@ -236,37 +243,41 @@ async def test_a_series_is_one_mail(post: Post) -> None:
     assert mail.body("plain").count(": HQ, A1") == 4 and "5 February 2027" in mail.body("plain")
     (file,) = mail.message.iter_attachments()
     events = icalendar.Calendar.from_ical(file.get_content()).walk("VEVENT")
-    assert [event["UID"] for event in events] == [f"s1-{week}@demo.deskraft" for week in range(4)]
+    uids = [f"s1-{week}@demo.deskraft" for week in range(4)]
+    assert [event["UID"] for event in events] == uids
     assert {event["TRANSP"] for event in events} == {"TRANSPARENT"}
-    (cancelled,) = await post.do(CancelBooking("s1-2"))
-    assert cancelled.event["UID"] == events[2]["UID"] and cancelled.event["SEQUENCE"] > events[2]["SEQUENCE"]
+    await upgrade(post)
+    for change, method in (
+        (lambda: shift(post.world, "A2"), "REQUEST"),
+        (lambda: give_up(post.world), "CANCEL"),
+    ):
+        assert change().ok
+        changed = [mail.event for mail in await post.carry()]
+        assert [(event["UID"], event["METHOD"]) for event in changed] == [(uid, method) for uid in uids]
+        assert changed[0]["SEQUENCE"] > events[0]["SEQUENCE"]
 
 
-def calendar_events(mail):
-    (file,) = mail.message.iter_attachments()
-    return icalendar.Calendar.from_ical(file.get_content()).walk("VEVENT")
-
-
-async def test_a_moved_or_cancelled_series_is_one_mail(post: Post) -> None:
+async def test_a_booked_moved_or_cancelled_series_is_one_mail(post: Post) -> None:
+    await upgrade(post)
     await post.listens("ann")
     assert plan(post.world).ok
     (booked,) = await post.carry()
     assert shift(post.world, "A2").ok
     (moved,) = await post.carry()
     assert moved.message["Subject"].endswith("and 3 more") and moved.body("plain").count(": HQ, A2") == 4
+    assert [date.location for date in CalendarClient((booked, moved)).appointments] == ["HQ, A2"] * 4
     assert give_up(post.world, start="s1-1").ok
     (cancelled,) = await post.carry()
     assert cancelled.message["Subject"].endswith("and 2 more") and "moving away" in cancelled.body("plain")
-    first, second, third = map(calendar_events, (booked, moved, cancelled))
-    assert [(each["UID"], each["STATUS"]) for each in third] == [
-        (each["UID"], "CANCELLED") for each in first[1:]
-    ]
-    assert first[1]["SEQUENCE"] < second[1]["SEQUENCE"] < third[0]["SEQUENCE"]
+    calendar = CalendarClient((booked, moved, cancelled))
+    assert [date.start.day for date in calendar.appointments] == [15]
     (last,) = await post.do(CancelBooking("s1-0"))
-    assert last.event["METHOD"] == "CANCEL"
+    calendar.apply(last)
+    assert (list(calendar.entries), calendar.appointments) == (["s1@demo.deskraft"], [])
 
 
 async def test_a_late_mail_about_a_moved_series_lists_the_rest(post: Post) -> None:
+    await upgrade(post)
     await post.listens("ann")
     assert plan(post.world).ok and shift(post.world, "A2").ok
     world, (position, event) = post.world, post.world.applied.events[0]

@@ -8,7 +8,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.rooms import notices
+from deskraft.statemachine.booking.rooms import invitations, notices
 from deskraft.statemachine.booking.rooms.model import (
     Attendee,
     BookRoom,
@@ -21,10 +21,11 @@ from deskraft.statemachine.booking.rooms.model import (
     SetAttendees,
 )
 from deskraft.statemachine.booking.series.model import BookSeries, ChangeSeries, Series
+from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import SeatDetails
-from deskraft.statemachine.store.timers import MEETING_DUE
+from deskraft.statemachine.store.timers import INVITATION_DUE, MEETING_DUE
 from scripts.tools.benchmarks.worst.office import EMPTY_DAY, MEMBER, REGULAR, SPACE, Office, cell, date_of
 from scripts.tools.benchmarks.worst.registry import command, read, timer
 
@@ -132,6 +133,16 @@ def _announce(office: Office) -> None:
         meeting = office.state.meetings.by_booking[booking_id]
         result = replace(meeting.announced, status="requested")
         office.state.meetings.put(replace(meeting, announced=result, changed_ms=office.now_ms), REGULAR)
+
+
+@timer(INVITATION_DUE, "invitations are sent")
+def _send(office: Office) -> None:
+    context = ApplyContext(office.state.index, office.now_ms)
+    for booking_id in _meetings(office, office.size.request(limits.MAX_SERIES_BOOKINGS)):
+        for attendee in office.state.meetings.by_booking[booking_id].attendees:
+            invitations.queue(
+                office.state, context, office.state.bookings.by_id[booking_id], attendee, "updated"
+            )
 
 
 read("/api/v1/rooms", f"?date={date_of(EMPTY_DAY)}&time=10:00", by=MEMBER)

@@ -1,0 +1,194 @@
+"""The sentences of the mails about bookings, for a desk and for a room."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from deskraft.node.delivery.localization import Language
+
+
+class Words(NamedTuple):
+    title: str
+    place: str
+    time: str
+    length: str
+    reason: str
+    number: str
+    before: str
+    confirmed: tuple[str, str]  # subject, opening
+    confirmed_for_you: str
+    confirmed_by_deputy: str
+    promoted: tuple[str, str]
+    turn: str
+    moved: tuple[str, str]
+    ended: tuple[str, str]
+    change_declined: tuple[str, str]
+    change_lapsed: str
+    change_waits: str
+    moved_for_you: str
+    moved_by_deputy: str
+    cancelled: tuple[str, str]
+    cancelled_for_you: str
+    cancelled_by_deputy: str
+    released: tuple[str, str]
+    requested: tuple[str, str]
+    waits: str
+    approved: tuple[str, str]
+    declined: tuple[str, str]
+    lapsed: str
+    affected: tuple[str, str]
+    still_valid: str
+    colleague: tuple[str, str]
+    others: str
+    waiting: tuple[str, str]
+    how_many: str
+    reminder: tuple[str, str]
+    begun: str
+    check_in: str
+    code: tuple[str, str]
+    code_how: str
+    code_ignore: str
+    not_me: tuple[str, str]  # what the link does, what it is called
+    footer: str
+    page: str
+
+
+WORDS: dict[Language, Words] = {
+    "en": Words(
+        title="Title",
+        place="Where",
+        time="When",
+        length="Duration",
+        reason="Reason",
+        number="Booking ID",
+        before="Before",
+        confirmed=("Booked: {what}", "Your desk is booked."),
+        confirmed_for_you="A staff member booked this desk for you.",
+        confirmed_by_deputy="This desk was booked on your behalf by someone you authorised.",
+        promoted=("The desk is yours: {what}", "A desk you were waiting for opened up, and we booked it for you."),
+        turn="A desk you were waiting for opened up.",
+        moved=("Moved: {what}", "You moved your booking."),
+        ended=("Ended early: {what}", "Your booking was ended early. The desk is now available to others."),
+        change_declined=("Change declined: {what}", "A staff member declined the change. Your original booking still stands."),
+        change_lapsed="The change was not approved in time. Your original booking still stands.",
+        change_waits="The change needs staff approval. If it is declined, you keep your original booking.",
+        moved_for_you="A staff member moved your booking.",
+        moved_by_deputy="Your booking was moved by someone you authorised.",
+        cancelled=("Cancelled: {what}", "You cancelled your booking."),
+        cancelled_for_you="A staff member cancelled your booking.",
+        cancelled_by_deputy="Your booking was cancelled by someone you authorised.",
+        released=("Released: {what}", "You did not check in on time, so your desk was released."),
+        requested=("Waiting for approval: {what}", "Your booking needs staff approval. We will hold the desk in the meantime."),
+        waits="The booking needs staff approval. We will hold the desk in the meantime.",
+        approved=("Approved: {what}", "Your booking has been approved."),
+        declined=("Declined: {what}", "A staff member declined your booking."),
+        lapsed="Your request expired before it was approved, so the desk was released.",
+        affected=(
+            "Please check: {what}",
+            "The space will be closed, or your desk out of service, during your booking.",
+        ),
+        still_valid="Your booking still stands. You can switch desks, move it or cancel it in “My bookings”.",
+        colleague=("{who} booked a desk: {what}", "{who}, a colleague you follow, has a new booking."),
+        others="More new bookings",
+        waiting=("Bookings awaiting approval: {what}", "Approve or decline these requests at the front desk before they expire."),
+        how_many="Waiting",
+        reminder=("Starting soon: {what}", "Your booking starts {in_time}."),
+        begun="Your booking has started.",
+        check_in="Check in on time, or your booking will be released: {when}",
+        code=(
+            "Your code: {code}",
+            "Use this code to confirm your address and get emails about your desk bookings:",
+        ),
+        code_how="Enter it in your account under “Email notifications”, or run: deskraft notifications confirm {code}",
+        code_ignore="If you did not request this, ignore this email. You will not be subscribed.",
+        not_me=("If you did not request this, let us know and we will stop sending codes here for six months.", "This was not me"),
+        footer="You received this email because you turned on notifications in Deskraft ({cluster}). "
+        "You can manage them or unsubscribe in your account.",
+        page="My bookings",
+    ),
+    "ru": Words(
+        title="Тема",
+        place="Где",
+        time="Когда",
+        length="Длительность",
+        reason="Причина",
+        number="Номер брони",
+        before="Было",
+        confirmed=("Забронировано: {what}", "Место забронировано."),
+        confirmed_for_you="Сотрудник забронировал для вас место.",
+        confirmed_by_deputy="Место забронировал человек, которому вы доверили бронирование.",
+        promoted=("Место ваше: {what}", "Место, которое вы ждали, освободилось и забронировано для вас."),
+        turn="Место, которое вы ждали, освободилось.",
+        moved=("Перенесено: {what}", "Вы перенесли бронь."),
+        ended=("Завершено досрочно: {what}", "Бронь завершена досрочно. Оставшееся время могут занять другие."),
+        change_declined=("Изменение отклонено: {what}", "Сотрудник отклонил изменение. Прежняя бронь остаётся в силе."),
+        change_lapsed="Изменение не подтвердили вовремя. Прежняя бронь остаётся в силе.",
+        change_waits="Изменение должен подтвердить сотрудник. Если его отклонят, прежняя бронь останется в силе.",
+        moved_for_you="Сотрудник перенёс вашу бронь.",
+        moved_by_deputy="Вашу бронь перенёс человек, которому вы доверили бронирование.",
+        cancelled=("Отменено: {what}", "Вы отменили бронь."),
+        cancelled_for_you="Сотрудник отменил вашу бронь.",
+        cancelled_by_deputy="Вашу бронь отменил человек, которому вы доверили бронирование.",
+        released=("Бронь снята: {what}", "Вы не отметились вовремя, поэтому бронь снята."),
+        requested=("Ждёт подтверждения: {what}", "Вашу бронь должен подтвердить сотрудник. До его ответа место остаётся за вами."),
+        waits="Бронь должен подтвердить сотрудник. До его ответа место остаётся за вами.",
+        approved=("Подтверждено: {what}", "Ваша бронь подтверждена."),
+        declined=("Отклонено: {what}", "Сотрудник отклонил вашу бронь."),
+        lapsed="Заявку не подтвердили вовремя, поэтому бронь снята.",
+        affected=("Проверьте бронь: {what}", "Во время вашей брони коворкинг будет закрыт или место будет недоступно."),
+        still_valid="Бронь остаётся в силе. В разделе «Мои брони» можно сменить место, перенести или отменить бронь.",
+        colleague=("Новая бронь ({who}): {what}", "Новая бронь у коллеги из ваших подписок: {who}."),
+        others="Ещё новых броней",
+        waiting=("Брони ждут подтверждения: {what}", "Подтвердите или отклоните заявки в разделе «Ресепшен», пока не истёк их срок."),
+        how_many="Ждут",
+        reminder=("Скоро: {what}", "Ваша бронь начнётся {in_time}."),
+        begun="Ваша бронь уже началась.",
+        check_in="Не забудьте отметиться вовремя, иначе бронь будет снята: {when}",
+        code=("Ваш код: {code}", "Чтобы подтвердить адрес и получать письма о бронях, используйте этот код:"),
+        code_how="Введите его в аккаунте, в разделе «Уведомления на почту», или выполните команду: deskraft notifications confirm {code}",
+        code_ignore="Если вы не запрашивали код, проигнорируйте это письмо: подписка не включится.",
+        not_me=("Если вы не запрашивали код, сообщите нам, и мы на полгода прекратим отправку кодов на этот адрес.", "Это не я"),
+        footer="Вы получили это письмо, потому что включили уведомления в Deskraft ({cluster}). "
+        "Настроить или отключить их можно в аккаунте.",
+        page="Мои брони",
+    ),
+}  # fmt: skip
+
+ROOM_WORDS: dict[Language, Words] = {
+    "en": WORDS["en"]._replace(
+        place="Meeting room",
+        confirmed=("Booked: {what}", "Your room is booked."),
+        confirmed_for_you="A staff member booked this room for you.",
+        confirmed_by_deputy="This room was booked on your behalf by someone you authorised.",
+        promoted=("The room is yours: {what}", "A room you were waiting for opened up, and we booked it for you."),
+        turn="A room you were waiting for opened up.",
+        moved=("Moved: {what}", "You moved your room booking."),
+        ended=("Ended early: {what}", "Your booking was ended early. The room is now available to others."),
+        cancelled=("Cancelled: {what}", "You cancelled your room booking."),
+        released=("Released: {what}", "There was no check-in on time, so your room was released."),
+        requested=("Waiting for approval: {what}", "Your booking needs staff approval. We will hold the room in the meantime."),
+        waits="The booking needs staff approval. We will hold the room in the meantime.",
+        lapsed="Your request expired before it was approved, so the room was released.",
+        affected=("Please check: {what}", "The space will be closed, or your room unavailable, during your meeting."),
+        still_valid="Your booking still stands. You can switch rooms, move it or cancel it in “My bookings”.",
+        colleague=("{who} booked a room: {what}", "{who}, a colleague you follow, has a new booking."),
+        reminder=("Starting soon: {what}", "Your meeting starts {in_time}."),
+        begun="Your meeting has started.",
+    ),
+    "ru": WORDS["ru"]._replace(
+        place="Переговорная",
+        confirmed=("Забронировано: {what}", "Переговорная забронирована."),
+        confirmed_for_you="Сотрудник забронировал для вас переговорную.",
+        confirmed_by_deputy="Переговорную забронировал человек, которому вы доверили бронирование.",
+        promoted=("Переговорная ваша: {what}", "Переговорная, которую вы ждали, освободилась и забронирована для вас."),
+        turn="Переговорная, которую вы ждали, освободилась.",
+        moved=("Перенесено: {what}", "Вы перенесли бронь переговорной."),
+        cancelled=("Отменено: {what}", "Вы отменили бронь переговорной."),
+        requested=("Ждёт подтверждения: {what}", "Вашу бронь должен подтвердить сотрудник. До его ответа переговорная остаётся за вами."),
+        waits="Бронь должен подтвердить сотрудник. До его ответа переговорная остаётся за вами.",
+        affected=("Проверьте бронь: {what}", "Во время вашей встречи коворкинг будет закрыт или переговорная будет недоступна."),
+        still_valid="Бронь остаётся в силе. В разделе «Мои брони» можно сменить переговорную, перенести или отменить бронь.",
+        reminder=("Скоро: {what}", "Ваша встреча начнётся {in_time}."),
+        begun="Ваша встреча уже началась.",
+    ),
+}  # fmt: skip

@@ -1,0 +1,74 @@
+"""Reminders and notices of a closed room for attendees, from version 4 on. The meeting's timer emits both (`notices.py`).
+
+A member is reminded at the lead time of their own settings. Guests have no settings, and leave that to their calendars.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
+from deskraft.statemachine.booking.rooms.model import AttendeeAffected, AttendeeReminded, Meeting
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+ALERTS_VERSION = 4
+REMINDER_WORK = 6  # of rescheduling one meeting's reminder
+
+
+def record_affected(tables: Tables, context: ApplyContext, booking: Booking, reason: str) -> None:
+    """Notify the owner that a kept booking's seat is unavailable, and schedule the same for its attendees."""
+    context.record(BookingAffected(booking, reason, context.now_ms))
+    if tables.version >= ALERTS_VERSION and booking.id in tables.meetings.by_booking:
+        tables.meetings.note_closure(booking, reason)
+
+
+def announce_closure(context: ApplyContext, booking: Booking, meeting: Meeting) -> None:
+    """Notify the members who will come, and the guests who were sent an invitation."""
+    for attendee in meeting.attendees:
+        if attendee.status == "invited" and (attendee.user_id or attendee.mailed):
+            context.record(
+                AttendeeAffected(
+                    booking, attendee.user_id, attendee.number, meeting.closure_reason, context.now_ms
+                )
+            )
+
+
+def next_reminder_ms(tables: Tables, context: ApplyContext, meeting: Meeting) -> int:
+    """When the next attendee is to be reminded; 0: none is. A reminder that is due keeps its time until it has fired."""
+    if tables.version < ALERTS_VERSION:
+        return 0
+    stored = tables.meetings.by_booking.get(meeting.booking_id)
+    if stored is not None and 0 < stored.remind_at_ms <= context.now_ms:
+        return stored.remind_at_ms
+    context.work += len(meeting.attendees)
+    booking = tables.bookings.by_id[meeting.booking_id]
+    times = (_reminder_ms(tables, booking, attendee.user_id) for attendee in meeting.attendees)
+    return min((due_ms for due_ms in times if due_ms > context.now_ms), default=0)
+
+
+def remind(tables: Tables, context: ApplyContext, booking: Booking, meeting: Meeting) -> None:
+    """Emit the reminders that are due, and schedule the next."""
+    for attendee in meeting.attendees if booking.start_cell * CELL_MS > context.now_ms else ():
+        due_ms = _reminder_ms(tables, booking, attendee.user_id)
+        if attendee.status == "invited" and meeting.remind_at_ms <= due_ms <= context.now_ms:
+            context.record(AttendeeReminded(booking, attendee.user_id, context.now_ms))
+    tables.meetings.set_reminder(booking.id, 0)
+    tables.meetings.set_reminder(booking.id, next_reminder_ms(tables, context, meeting))
+
+
+def reschedule_reminders(tables: Tables, context: ApplyContext, user_id: str) -> None:
+    """Call after a member's lead time has changed. A timer that is now too early finds nothing due, and is set again."""
+    if tables.version < ALERTS_VERSION:
+        return
+    for booking_id in sorted(tables.meetings.by_member.get(user_id, ())):
+        context.work += REMINDER_WORK
+        due_ms = _reminder_ms(tables, tables.bookings.by_id[booking_id], user_id)
+        scheduled_ms = tables.meetings.by_booking[booking_id].remind_at_ms
+        if due_ms > context.now_ms and not 0 < scheduled_ms <= due_ms:
+            tables.meetings.set_reminder(booking_id, due_ms)
+
+
+def _reminder_ms(tables: Tables, booking: Booking, user_id: str) -> int:
+    settings = tables.notifications.settings.get(user_id)
+    if settings is None or not settings.remind_minutes or booking.status != "confirmed":
+        return 0
+    return booking.start_cell * CELL_MS - settings.remind_minutes * 60_000

@@ -1,0 +1,62 @@
+"""Daily limits on inviting guests, whose addresses are not confirmed. A guest who is beyond one is withheld, and the list shows that.
+
+From version 4 on only an invitation is limited, and a series is one. The limits for a sender and for a network count people. The counters
+are apart from those of confirmation codes, so that invitations cannot keep a code or a reset link from anyone.
+"""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.policies import is_staff
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.limits import (
+    MAX_ADDRESSES_PER_DAY,
+    MAX_CODE_ROWS,
+    MAX_CODES_PER_ADDRESS,
+    MAX_CODES_PER_NETWORK,
+    MAX_INVITATIONS_PER_MAILBOX,
+)
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+MAIL_WORK = 20  # of checking and counting a mail to a guest
+
+
+def count_invitation(
+    tables: Tables, context: ApplyContext, booking: Booking, sender_id: str, address: str, network: str
+) -> bool:
+    """Count an invitation to a guest, unless it is not allowed."""
+    context.work += 2 * MAIL_WORK
+    mailbox = address_consent.mailbox_of(address)
+    pair = address_consent.counter_key("guest", sender_id, mailbox)
+    limits = {pair: MAX_CODES_PER_ADDRESS, f"guest {mailbox}": MAX_INVITATIONS_PER_MAILBOX}
+    if address_consent.counted(tables, pair) is None:
+        if len(tables.notifications.codes_asked) >= MAX_CODE_ROWS:
+            return False
+        limits[_sender_key(tables, booking, sender_id)] = MAX_ADDRESSES_PER_DAY
+        limits[network and f"guests {network}"] = MAX_CODES_PER_NETWORK
+    if any(address_consent.spent_until_ms(tables, *limit, context.now_ms) for limit in limits.items()):
+        return False
+    for key in limits:
+        address_consent.count_key(tables, key, context.now_ms)
+    return True
+
+
+def count_mail_in_version_3(
+    tables: Tables, context: ApplyContext, booking: Booking, sender_id: str, address: str, network: str
+) -> bool:
+    """Count an invitation or an update for one date as a confirmation code, unless it is not allowed."""
+    context.work += MAIL_WORK
+    now_ms, sender = context.now_ms, _sender_key(tables, booking, sender_id)
+    if address_consent.check_can_mail(tables, "", address, network, now_ms) is not None:
+        return False
+    if address_consent.spent_until_ms(tables, sender, MAX_ADDRESSES_PER_DAY, now_ms):
+        return False
+    address_consent.count(tables, address, network, now_ms)
+    address_consent.count_key(tables, sender, now_ms)
+    return True
+
+
+def _sender_key(tables: Tables, booking: Booking, sender_id: str) -> str:
+    """Empty for staff, who invite for many and so have no limit of their own."""
+    is_limited = sender_id and not is_staff(tables, sender_id, booking.space_id)
+    return address_consent.mailbox_of(f"{sender_id}@") if is_limited else ""

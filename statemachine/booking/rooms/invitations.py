@@ -1,0 +1,210 @@
+"""Turns the notices about single dates into emails: one for each recipient and step, and no flood. From version 4 on.
+
+A notice is merged into the recipient's `PendingInvitation` for that meeting or series. Its timer fires after those of the changed meetings,
+which are due earlier, so a command that changes many dates causes one `InvitationDue` for each recipient.
+
+**Pacing.** An organiser's first INVITATION_BURST_PER_USER emails of a day to one person go at once. Later ones wait for a pause that doubles
+each time, and changes keep merging meanwhile: an invitation that is cancelled before it was sent causes no email at all.
+"""
+
+from __future__ import annotations
+
+from zlib import crc32
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.users.model import ERASED
+from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.rooms.model import (
+    Attendee,
+    InvitationDue,
+    Notice,
+    PendingInvitation,
+    SeriesCalendar,
+    SeriesDate,
+)
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.limits import (
+    FIRST_INVITATION_PAUSE_MS,
+    INVITATION_BURST_PER_USER,
+    MAX_INVITATION_PAUSE_MS,
+    MAX_RECIPIENTS_PER_DAY,
+    MAX_SERIES_BOOKINGS,
+)
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.registry import timer_handler
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.store.timers import INVITATION_DUE
+
+INVITATIONS_VERSION = 4
+QUEUE_WORK = 20  # of merging one notice, or of deciding whether an email may go
+
+
+def start_series(tables: Tables, series_id: str, first: Booking, *, includes_owner: bool) -> None:
+    """Give a series one calendar entry, which recurs at the place and time of its `first` booking."""
+    timezone = tables.spaces.by_id[first.space_id].timezone
+    tables.bookings.calendars[series_id] = SeriesCalendar(
+        series_id, timezone, place_of(first), includes_owner
+    )
+
+
+def series_date(tables: Tables, booking: Booking) -> SeriesDate | None:
+    """The series that those who are invited to this booking from now on get, if it has one."""
+    series = tables.bookings.series_of(booking) if tables.version >= INVITATIONS_VERSION else None
+    if series is None:
+        return None
+    if series.id not in tables.bookings.calendars:
+        start_series(tables, series.id, booking, includes_owner=False)
+    return SeriesDate(series.id, series.booking_ids.index(booking.id))
+
+
+def title_checksum(tables: Tables, booking: Booking) -> int:
+    """Stands for a booking's title, which is private, where only a change of it matters."""
+    details = tables.bookings.details.get(booking.id)
+    return 0 if details is None else crc32(details.subject.encode(errors="replace"))
+
+
+def pending_key(booking: Booking, attendee: Attendee) -> str:
+    """The key of what waits for an attendee about this booking, or about its series."""
+    entry_id = booking.id if attendee.series is None else attendee.series.series_id
+    return f"{entry_id} {attendee.user_id or address_consent.counter_key(attendee.email.lower())}"
+
+
+def queue(
+    tables: Tables, context: ApplyContext, booking: Booking, attendee: Attendee, notice: Notice
+) -> None:
+    """Merge a notice into the email that an attendee gets next."""
+    if attendee.user_id and not _is_reachable(tables, attendee.user_id):
+        return
+    context.work += QUEUE_WORK
+    key, date = pending_key(booking, attendee), attendee.series
+    pending = tables.invitations.pending.get(key) or _new_pending(tables, key, booking, attendee)
+    bit = 1 if date is None else 1 << date.position
+    new, changed, cancelled = pending.new, pending.changed & ~bit, pending.cancelled & ~bit
+    if notice == "cancelled":
+        new, cancelled = new & ~bit, cancelled | (bit & ~new)
+    elif notice == "invited" and not pending.cancelled & bit:
+        new |= bit
+    else:
+        changed |= bit & ~new
+    if not new | changed | cancelled:
+        tables.invitations.drop(key)
+        return
+    merged = replace(
+        pending,
+        booking_id=booking.id,
+        number=attendee.number,
+        new=new,
+        changed=changed,
+        cancelled=cancelled,
+        declined=pending.declined and attendee.status == "declined",
+        title_checksum=title_checksum(tables, booking),
+        due_ms=context.now_ms,
+    )
+    tables.invitations.put(merged)
+
+
+def queue_for_owner(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Update the organiser's calendar after a change that has no email of its own, such as a new title."""
+    if (
+        tables.version >= INVITATIONS_VERSION
+        and tables.spaces.is_room(booking.space_id, booking.seat_id)
+        and booking.end_cell * CELL_MS > context.now_ms
+    ):
+        date = series_date(tables, booking)
+        if date is not None and not tables.bookings.calendars[date.series_id].includes_owner:
+            date = None
+        queue(tables, context, booking, Attendee(0, booking.user_id, "", "", series=date), "updated")
+
+
+def queue_for_all(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """The attendees of a series have changed: update all who have it as one calendar entry."""
+    meeting = tables.meetings.by_booking.get(booking.id)
+    for attendee in () if meeting is None else meeting.attendees:
+        if attendee.series and attendee.status == "invited" and (attendee.user_id or attendee.mailed):
+            queue(tables, context, booking, attendee, "updated")
+    date = series_date(tables, booking)
+    if date is not None and tables.bookings.calendars[date.series_id].includes_owner:
+        queue_for_owner(tables, context, booking)
+
+
+def _is_reachable(tables: Tables, user_id: str) -> bool:
+    settings, choices = tables.notifications.settings.get(user_id), tables.accounts.choices.get(user_id)
+    return (settings is not None and settings.confirmed) or (choices is not None and bool(choices.devices))
+
+
+def _new_pending(tables: Tables, key: str, booking: Booking, attendee: Attendee) -> PendingInvitation:
+    series_id = "" if attendee.series is None else attendee.series.series_id
+    calendar = tables.bookings.calendars.get(series_id)
+    # Earlier versions sent each date of a series on its own, so one step can need that many emails.
+    is_by_date = not series_id and tables.bookings.series_of(booking) is not None
+    recipient = attendee.user_id or address_consent.mailbox_of(attendee.email)
+    return PendingInvitation(
+        key=key,
+        booking_id=booking.id,
+        user_id=attendee.user_id,
+        number=attendee.number,
+        series_id=series_id,
+        pattern=None if calendar is None else calendar.pattern,
+        counter=address_consent.counter_key("dates" if is_by_date else "sent", booking.user_id, recipient),
+        burst=MAX_SERIES_BOOKINGS if is_by_date else INVITATION_BURST_PER_USER,
+    )
+
+
+@timer_handler(INVITATION_DUE)
+def send(tables: Tables, context: ApplyContext, key: str) -> None:
+    """Emit a pending invitation, or let it wait until its recipient may get another email from the organiser."""
+    context.work += QUEUE_WORK
+    pending, now_ms = tables.invitations.pending[key], context.now_ms
+    booking = tables.bookings.by_id.get(pending.booking_id)
+    if (
+        booking is None
+        or (not pending.series_id and booking.end_cell * CELL_MS <= now_ms)
+        or (pending.user_id and not _is_reachable(tables, pending.user_id))
+    ):
+        tables.invitations.drop(key)
+        return
+    # An erased organiser's emails are the last, and the guests' addresses are deleted soon.
+    due_ms = now_ms if booking.user_id == ERASED else _take_turn(tables, pending, booking.user_id, now_ms)
+    if due_ms > now_ms:
+        tables.invitations.put(replace(pending, due_ms=due_ms))
+        return
+    tables.invitations.drop(key)
+    dates, pattern = pending.new | pending.changed, pending.pattern
+    notice: Notice = (
+        "cancelled" if not dates else "updated" if pending.changed | pending.cancelled else "invited"
+    )
+    if dates and (calendar := tables.bookings.calendars.get(pending.series_id)) is not None:
+        pattern = calendar.pattern
+    context.record(
+        InvitationDue(
+            replace(booking, revision=context.revision),
+            pending.user_id,
+            pending.number,
+            notice,
+            now_ms,
+            pending.series_id,
+            dates or pending.cancelled,
+            pattern,
+            pending.declined,
+            pending.title_checksum,
+        )
+    )
+
+
+def _take_turn(tables: Tables, pending: PendingInvitation, organiser_id: str, now_ms: int) -> int:
+    """Count an email if it may go now. Returns the time from which it may."""
+    sent = address_consent.counted(tables, pending.counter)
+    if sent is None:  # a new counter, of which each organiser has a share
+        recipients = address_consent.counter_key("recipients", organiser_id)
+        if due_ms := address_consent.spent_until_ms(tables, recipients, MAX_RECIPIENTS_PER_DAY, now_ms):
+            return due_ms
+        address_consent.count_key(tables, recipients, now_ms)
+    else:
+        pauses = range(sent.count + 1 - pending.burst)
+        wait_ms = sum(min(FIRST_INVITATION_PAUSE_MS << pause, MAX_INVITATION_PAUSE_MS) for pause in pauses)
+        if (due_ms := sent.since_ms + min(wait_ms, address_consent.DAY_MS)) > now_ms:
+            return due_ms
+    address_consent.count_key(tables, pending.counter, now_ms)
+    return now_ms
