@@ -64,6 +64,7 @@ async def set_attendees(context: RequestContext, body: AttendeesBody) -> web.Res
     body=DeclineBody,
     body_optional=True,
     problems=_OVER,
+    example={"series": True},
 )
 async def decline(context: RequestContext, body: DeclineBody) -> web.Response:
     """The meeting leaves the caller's bookings and calendar, and their place in the room is free."""
