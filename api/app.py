@@ -11,6 +11,7 @@ from deskraft.api.accounts import (
     audit,
     choices,
     client_credentials,
+    directory,
     display_names,
     groups,
     password_recovery,
@@ -90,7 +91,7 @@ from deskraft.api.delivery.calendars import routes as calendar_feed
 from deskraft.api.delivery.events import routes as events
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.api.delivery.mail_texts import routes as mail_texts
-from deskraft.api.delivery.notifications import devices
+from deskraft.api.delivery.notifications import devices, inbox
 from deskraft.api.delivery.notifications import routes as notifications
 from deskraft.api.delivery.sinks import routes as sinks
 from deskraft.api.delivery.sinks import webhooks
@@ -134,6 +135,8 @@ API_ROUTES = (
     *notifications.ROUTES,
     *address_consent.ROUTES,
     *choices.ROUTES,
+    *directory.ROUTES,
+    *inbox.ROUTES,
     *display_names.ROUTES,
     *tokens.ROUTES,
     *service_accounts.ROUTES,

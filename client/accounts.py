@@ -166,6 +166,14 @@ class People:
         """
         await self._client.send_no_content("PUT", f"{_ME}/colleagues", {"logins": list(logins)}, key=key)
 
+    async def listing(self) -> bookings.ListingView:
+        """The cluster's directory setting, and whether the user is listed."""
+        return await self._client.send("GET", f"{_ME}/directory", None, bookings.ListingView)
+
+    async def set_listed(self, listed: bool, *, key: str | None = None) -> None:
+        """Leave the directory, or return to it."""
+        await self._client.send_no_content("PUT", f"{_ME}/directory", {"listed": listed}, key=key)
+
     async def visibility(self) -> str:
         """The visibility of the user's seat to others than staff: "nobody", "groups" or "everybody"."""
         return (await self._client.send("GET", f"{_ME}/visibility", None, bookings.VisibilityView)).shown_to
@@ -369,6 +377,8 @@ class BlockingPeople(Blocking):
     set_colleagues = call(People.set_colleagues)
     set_display_name = call(People.set_display_name)
     rename = call(People.rename)
+    listing = call(People.listing)
+    set_listed = call(People.set_listed)
     visibility = call(People.visibility)
     set_visibility = call(People.set_visibility)
     export = call(People.export)

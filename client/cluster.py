@@ -95,6 +95,10 @@ class Membership(BaseClient):
         """Have backups made by themselves, or with None no more. Raises Refused: "not-yet" during an upgrade."""
         return await self.send("PATCH", "/api/v1/admin/settings", {"backups": schedule}, Settings, key=key)
 
+    async def set_directory(self, directory: str, *, key: str | None = None) -> Settings:
+        """Set whom a member can find by name: "everyone", or only people who are "known" to them."""
+        return await self.send("PATCH", "/api/v1/admin/settings", {"directory": directory}, Settings, key=key)
+
     async def set_registration(
         self,
         who: str | None = None,

@@ -113,6 +113,7 @@ async def _add_members(client: AsyncClient, servers: Sequence[str]) -> None:
             await own.people.set_visibility("everybody")
             await own.logout()
 
+    await client.set_directory("everyone")
     await asyncio.gather(*map(register, list(MEMBERS)[:VISIBLE]))
     await client.import_table("people", "\n".join(["login", *MEMBERS]))
     ids = {

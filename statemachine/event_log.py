@@ -130,6 +130,15 @@ class EventLog:
             return []
         return self._redactions.applied(self._rows.slice(self._count_through(place), limit))
 
+    def before(self, place: EventPosition, limit: int) -> list[LoggedEvent]:
+        """The last events before a position, oldest first. They are not redacted: pass them to `naming`."""
+        end = self._count_through((place[0], place[1] - 1))
+        return self._rows.slice(max(0, end - limit), min(end, limit))
+
+    def naming(self, user_id: str, rows: list[LoggedEvent]) -> list[LoggedEvent]:
+        """The rows that name a user, as readers may see them."""
+        return self._redactions.applied([row for row in rows if user_id in _USERS_OF[type(row[2])](row[2])])
+
     def count_after(self, place: EventPosition) -> int:
         """How many of the kept events come after a place."""
         return len(self._rows) - self._count_through(place)

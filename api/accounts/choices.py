@@ -17,7 +17,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.hidden_zones import is_hidden
-from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.people import is_listed, person_view
 from deskraft.api.core.views.serializers import is_retired, staff_of
 from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, SetFavourites, ShowTo
 from deskraft.statemachine.accounts.choices.rules import is_shown
@@ -145,8 +145,8 @@ def _person(state: State, user_id: str) -> PersonView:
 async def set_deputies(context: RequestContext, body: DeputiesBody) -> web.Response:
     """Exact logins only.
 
-    Unless registration is open, a user can add only people whom they can already see: those who share their location with the
-    caller, follow them, or have named them as a deputy. Any other login gets the same response as an unknown one.
+    Unless registration is open, a user can add only people whom they can already see: those in the directory, and those who share
+    their location with the caller, follow them, or have named them as a deputy. Any other login gets the same response as an unknown one.
     """
     try:
         return await _name_people(context, body, SetDeputies)
@@ -241,6 +241,7 @@ def _may_name(
         check_registration(state, b"") is None  # registering reveals it anyway
         or (own is not None and own.role == "admin")
         or bool(staff_of(state, own_id))
+        or is_listed(state, user_id)
         or (chosen is not None and user_id in chosen.deputies)
         or user_id in accounts.represents.get(own_id, ())
         or user_id in accounts.followers.get(own_id, ())

@@ -46,6 +46,7 @@ _COLUMNS = (
     "note",
     "id",
     "display_name",
+    "visitors",
 )
 
 
@@ -133,7 +134,18 @@ def _item(state: State, booking: Booking, zone: tzinfo, now_ms: int) -> DeskItem
         note=details.note or None if details is not None else None,
         seat_unavailable=status == "confirmed" and is_seat_unavailable(state, booking),
         assignment_id=booking.id if isinstance(booking, Presence) else None,
+        visitors=_visitors(state, booking),
     )
+
+
+def _visitors(state: State, booking: Booking) -> list[GuestView]:
+    meeting = state.meetings.by_booking.get(booking.id)
+    attendees = () if meeting is None else meeting.attendees
+    return [
+        GuestView(guest.name)
+        for guest in attendees
+        if guest.name and not guest.user_id and guest.status == "invited"
+    ]
 
 
 def _row(item: DeskItemView) -> tuple[str | None, ...]:
@@ -142,4 +154,5 @@ def _row(item: DeskItemView) -> tuple[str | None, ...]:
     here = "yes" if item.checked_in else "no"
     times = item.starts_at.isoformat(), item.ends_at.isoformat()
     name = None if item.user is None else item.user.display_name
-    return item.seat_id, *times, item.status, here, login, guest, item.note, item.id, name
+    visitors = "; ".join(visitor.name for visitor in item.visitors) or None
+    return item.seat_id, *times, item.status, here, login, guest, item.note, item.id, name, visitors

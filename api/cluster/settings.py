@@ -1,8 +1,8 @@
-"""Replicated cluster settings: the backup schedule and the registration policy."""
+"""Replicated cluster settings: the backup schedule, the registration policy and the directory."""
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Literal
 
 from aiohttp import web
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -13,6 +13,7 @@ from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.people import directory_of
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.statemachine.accounts.registration.model import Registration, RegistrationRule, SetRegistration
@@ -53,7 +54,7 @@ MailDomain = Annotated[str, Meta(max_length=253, examples=["example.org"])]
 
 
 class SettingsBody(Body, frozen=True, omit_defaults=True):
-    """The settings to change: either `backups` (null turns scheduled backups off) or the registration fields."""
+    """The settings to change: either `backups` (null turns scheduled backups off) or any of the others."""
 
     backups: BackupScheduleBody | UnsetType | None = UNSET
     registration: Annotated[
@@ -80,6 +81,12 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
     ) = UNSET
     confirm_by_mail: Annotated[
         bool | UnsetType, Meta(description="Require a confirmed email address even if registration is open.")
+    ] = UNSET
+    directory: Annotated[
+        Literal["everyone", "known"] | UnsetType,
+        Meta(
+            description="Whom a member can find by name: all who have not opted out, or only people they know."
+        ),
     ] = UNSET
 
 
@@ -130,6 +137,7 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         body.registrations_per_network,
         body.proof_of_work_bits,
         body.lapse_days,
+        body.directory,
     )
     if all(each is UNSET for each in given):
         return None
@@ -147,12 +155,14 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         before.per_network if body.registrations_per_network is UNSET else body.registrations_per_network,
         before.proof_bits if body.proof_of_work_bits is UNSET else body.proof_of_work_bits,
         before.lapse_days if body.lapse_days is UNSET else body.lapse_days,
+        before.lists_everyone if body.directory is UNSET else body.directory == "everyone",
     )
     if 0 < rule.lapse_days < MIN_LAPSE_DAYS:
         raise ApiError("invalid-body", errors=[("/lapse_days", f"must be 0, or at least {MIN_LAPSE_DAYS}")])
     if rule.registration == "domain" and not domains:
         raise ApiError("invalid-body", errors=[("/mail_domains", "must contain at least one domain")])
-    if requires_address(rule) and not sends_mail(state):
+    only_directory = all(value is UNSET for value in given[:-1])
+    if requires_address(rule) and not sends_mail(state) and not only_directory:
         raise ApiError("no-mail")
     return rule
 
@@ -172,4 +182,5 @@ def _view(state: State) -> SettingsView:
         rule.per_network,
         rule.proof_bits,
         rule.lapse_days,
+        directory_of(state),
     )

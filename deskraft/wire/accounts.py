@@ -313,6 +313,7 @@ class ExportView(Struct, frozen=True):
         None
     )
     assignments: Annotated[list[AssignmentView], Meta(description="Fixed desks, ended ones too.")] = []
+    listed: Annotated[bool, Meta(description="False: the user has left the directory.")] = True
 
 
 class OneTimePasswordView(Struct, frozen=True):

@@ -51,10 +51,23 @@ ApprovedPlace = Annotated[
 ]
 
 
-class PeopleView(Struct, frozen=True):
+class PeopleView(Struct, frozen=True, omit_defaults=True):
     """The best matches of a search."""
 
     items: list[PersonView]
+    directory: Annotated[
+        str | None,
+        Meta(
+            description="In a search for invitees: `everyone` was searched, or only people `known` to the caller."
+        ),
+    ] = None
+
+
+class ListingView(Struct, frozen=True):
+    """The cluster's `directory` setting, and whether I am `listed` when it is `everyone`."""
+
+    directory: Annotated[str, known("everyone", "known")]
+    listed: bool
 
 
 class AttendeeView(Struct, frozen=True):
@@ -380,6 +393,9 @@ class DeskItemView(Struct, frozen=True):
     assignment_id: Annotated[
         str | None, Meta(description="Set for a fixed desk, which is not a booking.")
     ] = None
+    visitors: Annotated[
+        list[GuestView], Meta(description="A meeting's attendees without an account who have not declined.")
+    ] = []
 
 
 class RequestView(Struct, frozen=True):

@@ -164,7 +164,7 @@ class SettingsView(Struct, frozen=True):
     """Settings of the whole cluster. `backups` null: none are made by themselves.
 
     `registration`: open, by invitation, for addresses at one of `mail_domains`, or closed. `confirm_by_mail`:
-    even open registration requires a confirmed address.
+    even open registration requires a confirmed address. `directory`: whom a member can find by name.
     """
 
     backups: BackupScheduleView | None
@@ -174,6 +174,7 @@ class SettingsView(Struct, frozen=True):
     registrations_per_network: int = 0
     proof_of_work_bits: int = 0
     lapse_days: int = 0
+    directory: Annotated[str, known("everyone", "known")] = "known"
 
 
 class CertificateView(Struct, frozen=True):

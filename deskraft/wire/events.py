@@ -6,6 +6,8 @@ from typing import Any
 
 from msgspec import Struct
 
+from deskraft.wire.fields import Instant
+
 
 class CloudEventView(Struct, frozen=True):
     """A CloudEvent 1.0. Its `id` is `index.position`; `data` depends on its `type` (docs/integrating/events.md)."""
@@ -30,3 +32,22 @@ class EventsView(Struct, frozen=True):
     next: str | None
     position: str
     reset: bool
+
+
+class InboxItemView(Struct, frozen=True):
+    """An event about the user. `title` is the booking's; `name` is the attendee who declined, or the colleague who booked."""
+
+    id: str
+    type: str
+    time: Instant
+    data: dict[str, Any]
+    title: str | None
+    name: str | None
+
+
+class InboxView(Struct, frozen=True):
+    """A user's events up to the log `index`, newest first. Those of entries up to `read_index` have been read."""
+
+    items: list[InboxItemView]
+    index: int
+    read_index: int

@@ -64,6 +64,7 @@ async def test_a_day_is_for_staff_of_the_space(node: Node) -> None:
             "note": booking["note"],
             "seat_unavailable": False,
             "assignment_id": None,
+            "visitors": [],
         }
         for booking, who in ((early, user), (guest, None), (mine, user))
     ]
@@ -113,6 +114,7 @@ async def test_a_day_for_spreadsheets_has_no_formulas(node: Node) -> None:
         "note": "'+7 999",
         "id": made["id"],
         "display_name": "",
+        "visitors": "",
     }
 
 

@@ -72,3 +72,15 @@ async def test_limits_and_names(run, office):
     await run("room", "find", *WHEN, "--minutes", "120", status=1)
     assert "Booked Big Loft in" in await run("book", "B1", *WHEN)
     assert "Big Loft" in await run("history")
+
+
+async def test_a_search_names_the_nearest_times_and_why_it_finds_no_user(run):
+    await run("room", "book", *WHEN, "--room", "B1")
+    output = await run("room", "find", *WHEN, "--people", "6")
+    assert "nearest times" in output and "13:00" in output and "15:00" in output
+    guests = [word for name in "abcd" for word in ("--guest", name)]
+    assert "B1 in hq" in await run("room", "book", *WHEN, *guests, status=1)
+    assert "08:00" in await run("room", "find", WHEN[0], "06:00", status=1)
+    assert "deskraft directory everyone" in await run("room", "people", "bo")
+    await run("directory", "everyone", status=1)
+    assert "You have opted out" in await run("directory", "--unlisted")

@@ -19,6 +19,7 @@ OPEN = {
     "registrations_per_network": 0,
     "proof_of_work_bits": 0,
     "lapse_days": 0,
+    "directory": "known",
 }
 
 

@@ -25,18 +25,24 @@ ITEM = {
     "note": "quiet, please",
     "seat_unavailable": False,
     "assignment_id": None,
+    "visitors": [],
 }
 
 
 def test_a_day_as_a_table_as_json_and_as_csv(deskraft: Shell, node: FakeNode) -> None:
     guest = {"user": None, "guest": {"name": "Vera"}, "note": None, "checked_in": False, "status": "released"}
     forgotten = guest | {"guest": None, "status": "completed"}
-    items = [ITEM, ITEM | guest | {"id": "b2"}, ITEM | forgotten | {"id": "b3"}]
+    items = [
+        ITEM | {"visitors": [{"name": "Oleg"}]},
+        ITEM | guest | {"id": "b2"},
+        ITEM | forgotten | {"id": "b3"},
+    ]
     day = {"space_id": "hq", "date": "2026-12-01", "timezone": "Europe/Moscow", "items": items}
     node.on(DAY, ok(day))
     lines = [line.split() for line in deskraft("space", "day", "hq", "2026-12-01").stdout.splitlines()[1:]]
     assert lines == [
         ["A1", "10:00–11:00", "annie", "is", "here", "quiet,", "please", "b1"],
+        ["Oleg", "(visitor)"],
         ["A1", "10:00–11:00", "Vera", "(guest)", "released", "b2"],
         ["A1", "10:00–11:00", "–", "completed", "b3"],
     ]

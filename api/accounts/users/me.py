@@ -35,6 +35,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.assignments import assignment_view
+from deskraft.api.core.views.people import has_opted_out
 from deskraft.api.core.views.serializers import booking_view, group_names, policy_view, staff_of, status_at
 from deskraft.api.delivery.calendars.routes import feeds_of
 from deskraft.api.delivery.notifications.devices import devices_of
@@ -214,6 +215,7 @@ async def export(context: RequestContext, _: None) -> web.Response:
             assignment_view(state, each, now_ms, past=True) for each in state.assignments.of_user(user.id)
         ],
         meetings=meetings,
+        listed=not has_opted_out(state, user.id),
         passes=None if "cursor" in context.query else passes_of(state, user.id, now_ms),
     )
     extra = [("Content-Disposition", 'attachment; filename="deskraft-export.json"')]

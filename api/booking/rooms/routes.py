@@ -16,6 +16,7 @@ from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import SEARCH
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.people import directory_of, is_listed
 from deskraft.api.core.views.serializers import staff_of
 from deskraft.statemachine.accounts.choices.rules import is_shown
 from deskraft.statemachine.accounts.registration.rules import check_registration
@@ -74,7 +75,7 @@ async def decline(context: RequestContext, body: DeclineBody) -> web.Response:
 
 @ROUTES.get("/api/v1/invitees", "Find users to invite", {200: PeopleView}, query=(SEARCH,))
 async def find_invitees(context: RequestContext, _: None) -> web.Response:
-    """At most ten, of those whom the caller can already see.
+    """At most ten. With `directory: everyone`, any user who has not opted out; in any case, those whom the caller already knows.
 
     These are people who share their location with the caller, deputies either way, followers, and people from the caller's meetings.
     An exact login finds any user only if registration is open, which reveals the same. Staff can find all users.
@@ -87,10 +88,17 @@ async def find_invitees(context: RequestContext, _: None) -> web.Response:
 
     def may_find(user: User, is_exact: bool) -> bool:
         return user.id != reader.id and (
-            is_staff or (is_exact and is_open) or user.id in known or is_shown(state, user.id, reader.id)
+            is_staff
+            or is_listed(state, user.id)
+            or (is_exact and is_open)
+            or user.id in known
+            or is_shown(state, user.id, reader.id)
         )
 
-    return json_response(await matching_people(context, state, may_find), context.index)
+    matches = await matching_people(context, state, may_find)
+    return json_response(
+        PeopleView(matches.items, "everyone" if is_staff else directory_of(state)), context.index
+    )
 
 
 def _acquaintances(state: State, user_id: str) -> set[str]:

@@ -10,6 +10,7 @@ from msgspec import Meta
 from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS
+from deskraft.statemachine.state import State
 from deskraft.wire.bookings import PersonView
 
 DisplayName = Annotated[
@@ -55,3 +56,19 @@ def search_key(text: str) -> str:
 def searched_text(user: User) -> str:
     """What a search is matched against. Each word follows a space."""
     return search_key(f" {user.login} {user.display_name}")
+
+
+def directory_of(state: State) -> str:
+    """The cluster's setting `directory`."""
+    return "everyone" if state.registration.rule.lists_everyone else "known"
+
+
+def has_opted_out(state: State, user_id: str) -> bool:
+    """Whether a user has left the directory."""
+    choices = state.accounts.choices.get(user_id)
+    return choices is not None and choices.unlisted
+
+
+def is_listed(state: State, user_id: str) -> bool:
+    """Whether every member can find this user by name."""
+    return state.registration.rule.lists_everyone and not has_opted_out(state, user_id)

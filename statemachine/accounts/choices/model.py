@@ -27,7 +27,8 @@ class Device(Record, frozen=True):
 class OwnChoices(Record, frozen=True):
     """A user's preferences: the seats that they like, each as (space, seat), and who may book for them, both in their order;
     who sees where they sit: nobody, who is in a group with them, or everybody with an account; of whose bookings they want to hear; and which
-    browsers notify them, oldest first.
+    browsers notify them, oldest first. `unlisted`: they have left the directory. They have read their inbox up to the log index
+    `inbox_read_index`.
     """
 
     user_id: str
@@ -36,6 +37,8 @@ class OwnChoices(Record, frozen=True):
     shown_to: ShownTo = ""
     colleagues: tuple[str, ...] = ()
     devices: tuple[Device, ...] = ()
+    unlisted: bool = False
+    inbox_read_index: int = 0
 
 
 class SetFavourites(Record, frozen=True, tag=48):
@@ -54,6 +57,18 @@ class ShowTo(Record, frozen=True, tag=77):
     """Set who sees where the session's user sits."""
 
     shown_to: ShownTo
+
+
+class SetListed(Record, frozen=True, tag=88):
+    """Set whether the session's user is in the directory, where the cluster has one."""
+
+    listed: bool
+
+
+class MarkInboxRead(Record, frozen=True, tag=89):
+    """The session's user has seen their events up to this log index."""
+
+    index: int
 
 
 class Follow(Record, frozen=True, tag=79):
@@ -81,5 +96,7 @@ class ChoicesChanged(Record, frozen=True, tag="choices-changed"):
     at_ms: int
 
 
-ChoiceCommand = SetFavourites | SetDeputies | ShowTo | Follow | AddDevice | RemoveDevice
+ChoiceCommand = (
+    SetFavourites | SetDeputies | ShowTo | SetListed | MarkInboxRead | Follow | AddDevice | RemoveDevice
+)
 ChoiceEvent = ChoicesChanged

@@ -19,10 +19,12 @@ from deskraft.statemachine.accounts.choices.model import (
     AddDevice,
     ChoicesChanged,
     Follow,
+    MarkInboxRead,
     OwnChoices,
     RemoveDevice,
     SetDeputies,
     SetFavourites,
+    SetListed,
     ShowTo,
 )
 from deskraft.statemachine.booking.bookings.placement import missing_place
@@ -87,6 +89,25 @@ def show_to(tables: Tables, context: ApplyContext, envelope: Envelope, command: 
         detail = command.shown_to or "nobody"
         audit.record(tables, context.index, position, user_id, "visibility-changed", user_id, detail)
     return outcome
+
+
+@rule(SetListed, by_token=True, step_up=False)
+def set_listed(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetListed) -> Outcome:
+    """Take the caller out of the directory, or put them back."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    return _chosen(tables, context, before, replace(before, unlisted=not command.listed))
+
+
+@rule(MarkInboxRead, by_token=False, step_up=False)
+def mark_inbox_read(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: MarkInboxRead
+) -> Outcome:
+    """Advance the caller's read marker. It never goes back, and never covers later entries."""
+    user_id = tables.accounts.sessions[envelope.session_id].user_id
+    before = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
+    index = max(before.inbox_read_index, min(command.index, context.index - 1))
+    return _chosen(tables, context, before, replace(before, inbox_read_index=index))
 
 
 @rule(Follow, by_token=True, step_up=False)

@@ -15,7 +15,7 @@ class RegistrationRule(Record, frozen=True):
     """Who may register: anybody, invited people, owners of an address at one of the `domains`, or nobody.
 
     `by_mail`: open registration also requires a confirmed email address. Each off at 0: `per_network` accounts a day from one network,
-    a proof of work of `proof_bits`, erasure after `lapse_days` without use.
+    a proof of work of `proof_bits`, erasure after `lapse_days` without use. `lists_everyone`: every member can find every other by name.
     """
 
     registration: Registration = "open"
@@ -24,6 +24,7 @@ class RegistrationRule(Record, frozen=True):
     per_network: int = 0
     proof_bits: int = 0
     lapse_days: int = 0
+    lists_everyone: bool = False
 
 
 class Invitation(Record, frozen=True, tag="invitation"):

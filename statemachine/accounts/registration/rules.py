@@ -14,6 +14,7 @@ Permission to register is checked before whether the login is taken.
 from __future__ import annotations
 
 from msgspec import structs
+from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.accounts.audit.model import ActNoted
@@ -190,7 +191,14 @@ def _set_rule(tables: Tables, context: ApplyContext, actor_id: str, rule: Regist
         return context.refuse("malformed")
     if rule == tables.registration.rule:
         return Outcome("ok", context.index, len(context.events))
+    before = tables.registration.rule
     tables.registration.rules = [] if rule == RegistrationRule() else [rule]
+    if rule.lists_everyone != before.lists_everyone:
+        position = context.record(ActNoted("directory-changed", context.now_ms))
+        directory = "everyone" if rule.lists_everyone else "known"
+        audit.record(tables, context.index, position, actor_id, "directory-changed", "", directory)
+        if rule == replace(before, lists_everyone=rule.lists_everyone):
+            return Outcome("ok", context.index, position)
     tables.registration.put_sweep(LapseSweep(context.now_ms, 0) if rule.lapse_days else None)
     position = context.record(ActNoted("registration-changed", context.now_ms))
     by_mail = ("by-mail",) if rule.by_mail else ()

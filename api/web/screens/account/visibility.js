@@ -5,6 +5,7 @@ import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { busy, toast } from "../../lib/ui.js";
+import { directoryField } from "./directory.js";
 
 const PATH = "/api/v1/me/visibility";
 const CHOICES = ["nobody", "groups", "everybody"];
@@ -42,7 +43,8 @@ async function load(body) {
         } else if (select.value === wanted) select.value = stored;
       });
     });
-    clear(body).append(labelled(translate("visibility.title"), select));
+    const listed = await directoryField();
+    clear(body).append(labelled(translate("visibility.title"), select), listed ?? "");
   } catch (problem) {
     clear(body).append(trouble(problem, () => load(body)));
   }

@@ -13,7 +13,7 @@ const MAX_PAGES = 10; // that one press asks for
 /** What an act is about, by its name. */
 const GROUPS = {
   people:
-    /^(user|service|people|password|factors|account|staff|groups?|limits|deputies|registration|provider|passes|visibility|(all-)?sessions)-|^invit/,
+    /^(user|service|people|password|factors|account|staff|groups?|limits|deputies|registration|directory|provider|passes|visibility|(all-)?sessions)-|^invit/,
   bookings: /^(booked|bookings?|request|waitlist|desk|assignments)-/,
   spaces: /^(space|seats?|check-in|picture|kiosk|calendar)-/,
   sinks: /^(sink|mail-text)-/,

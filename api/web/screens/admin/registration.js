@@ -4,6 +4,7 @@ import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
 import { check, choice, field, fill, folded, frame, href, load, settings, t } from "./common.js";
+import { directoryField } from "./directory.js";
 
 const SETTINGS = "/api/v1/admin/settings";
 const WHO = ["open", "invitation", "domain", "closed"];
@@ -39,11 +40,13 @@ function rule(now) {
   who.addEventListener("change", look);
   look();
   const invite = el("p", {}, el("a", { href: href("people"), text: t("registration.invite") }));
-  return settings([field(t("whoRegisters"), who), ...parts, invite, rare], async () => {
+  const directory = directoryField(now.directory);
+  return settings([field(t("whoRegisters"), who), ...parts, invite, directory.node, rare], async () => {
     const named = domains.value.split(/[\s,;]+/).filter(Boolean);
     await apiRequest("PATCH", SETTINGS, {
       body: {
         registration: who.value,
+        ...directory.read(),
         mail_domains: named,
         confirm_by_mail: byMail.checked,
         ...Object.fromEntries(numbers.map((each) => [each.name, Number(each.value)])),

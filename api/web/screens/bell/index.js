@@ -1,30 +1,40 @@
-// The bell: what has happened to one's own bookings, what colleagues have booked and what waits for one's
-// approval, as it happens; each event once, newest first. Kept in this tab for as long as the same person
-// is logged in. What others did is counted, and whoever does not see the number hears of it; what one has
-// done oneself is only listed.
+// The bell: the user's inbox, newest first. The cluster keeps it and how far it was read, so it is the same in
+// every browser; an event only says that there is more to fetch. What others did is counted and announced to
+// screen readers. What the user did is only listed.
 
-import { apiRequest } from "../../lib/api.js";
+import { apiRequest, Problem } from "../../lib/api.js";
 import { menu } from "../../lib/dialog.js";
 import { byId, clear, el, icon } from "../../lib/dom.js";
-import { followOwn } from "../../lib/event_stream.js";
+import { followOwn, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
-import { nameOf, onUser, user } from "../../lib/session.js";
+import { onUser, user } from "../../lib/session.js";
 import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
 
+const PATH = "/api/v1/me/inbox";
 const TYPES = [
   "deskraft.booking",
   "deskraft.waitlist",
   "deskraft.meeting",
   "deskraft.user.colleague-booked",
   "deskraft.user.requests-waiting",
+  "deskraft.user.choices-changed", // it was read in another browser
 ];
 const BY_ONESELF = ["waitlist.joined", "waitlist.left"];
-const KEPT = 30;
-const PLACE = "bell";
+const MAX_ITEMS = 50;
+const DEBOUNCE_MS = 150;
 
-/** @type {{ user: string | null, items: any[], unread: number }} */
-let kept = { user: null, items: [], unread: 0 };
+/** @type {(userId: string | null) => { userId: string | null, items: any[], index: number, readIndex: number }} */
+const emptyInbox = (userId) => ({ userId, items: [], index: 0, readIndex: 0 });
+let inbox = emptyInbox(null);
+let isScheduled = false;
+
+const unread = () => inbox.items.filter((item) => !item.isOwn && item.index > inbox.readIndex);
+
+/** Without the cluster the bell stays as it is; the header shows the connection. */
+function ignoreProblem(error) {
+  if (!(error instanceof Problem) && error.name !== "AbortError") console.error(error);
+}
 
 /** The button for the header, in the present language. */
 export function bell() {
@@ -42,88 +52,108 @@ export function bell() {
     el("p", { id: "bell-empty", class: "quiet", text: translate("bell.empty") }),
   );
   queueMicrotask(draw);
-  const box = menu(button, panel, {
-    onOpen: () => {
-      kept.unread = 0;
-      remember();
-    },
-  });
+  const box = menu(button, panel, { onOpen: markRead });
   box.append(el("span", { id: "bell-said", class: "unseen", role: "status" }));
   return box;
 }
 
 function draw() {
   if (!byId("bell")) return;
-  byId("bell").setAttribute("aria-label", translate("bell.label", { count: kept.unread }));
-  byId("bell-count").textContent = String(kept.unread || "");
-  byId("bell-empty").hidden = kept.items.length > 0;
+  const { length: count } = unread();
+  byId("bell").setAttribute("aria-label", translate("bell.label", { count }));
+  byId("bell-count").textContent = String(count || "");
+  byId("bell-empty").hidden = inbox.items.length > 0;
   clear(byId("bell-list")).append(
-    ...kept.items.map((each) =>
+    ...inbox.items.map((item) =>
       el(
         "li",
         {},
-        el("span", { text: textOf(each) }),
-        each.at && el("small", { class: "quiet", text: localMoment(each.at) }),
+        el("span", { text: textOf(item) }),
+        el("small", { class: "quiet", text: localMoment(item.time) }),
       ),
     ),
   );
 }
 
-/** What has happened, to which place, and the reason that somebody else gave. */
-function textOf({ type, data }) {
-  if (type === "user.requests-waiting")
-    return translate(`bell.told.${type}`, {
-      count: data.waiting,
-      space: spaceOf(data.space_id)?.name ?? data.space_id,
-    });
-  if (type === "user.colleague-booked") {
-    const others = data.others ? ` ${translate("bell.others", { count: data.others })}` : "";
-    return `${translate(`bell.told.${type}`, { who: data.who })}: ${placeName(data)}.${others}`;
-  }
+/** What has happened, to which booking, and why. */
+function textOf({ type, data, title, name, others }) {
+  const space = spaceOf(data.space_id)?.name ?? data.space_id;
+  const key = type === "meeting.declined" && name ? "bell.declinedBy" : `bell.told.${type}`;
+  const what = translate(key, { count: data.waiting, space, who: name });
+  if (type === "user.requests-waiting") return what;
   const hasReason = ["booking.cancelled", "booking.declined"].includes(type) && data.reason;
-  const reason = hasReason ? ` ${translate("bell.because", { reason: data.reason })}` : "";
-  return `${translate(`bell.told.${type}`)}: ${placeName(data)}.${reason}`;
+  return [
+    `${what}: ${title ? `${title}, ` : ""}${placeName(data)}.`,
+    others && translate("bell.others", { count: others }),
+    hasReason && translate("bell.because", { reason: data.reason }),
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
-function remember() {
-  if (kept.user) sessionStorage.setItem(PLACE, JSON.stringify(kept));
-  else sessionStorage.removeItem(PLACE);
+/** The inbox's events as items. Events of one kind from one change, such as the dates of a series, are one item. */
+function itemsOf(events) {
+  const items = events
+    .map((event) => {
+      const type = event.type
+        .replace("deskraft.", "")
+        .replace("meeting.notified", `meeting.${event.data.notice}`);
+      const isOwn = event.data.by_user_id === inbox.userId || BY_ONESELF.includes(type);
+      return { ...event, type, isOwn, index: Number(event.id.split(".")[0]) };
+    })
+    .filter(({ type }) => knows(`bell.told.${type}`));
+  const groups = Map.groupBy(items, ({ index, type, isOwn, title, name, data }) =>
+    JSON.stringify([index, type, isOwn, title, name, data.space_id, data.seat_id, data.reason]),
+  );
+  return [...groups.values()].map((group) => {
+    const first = group.at(-1);
+    return { ...first, others: first.data.others ?? group.length - 1 };
+  });
+}
+
+async function fetchNewer() {
+  const current = inbox;
+  const { index } = current;
+  if (!current.userId) return;
+  const [{ body }] = await Promise.all([apiRequest("GET", `${PATH}?after=${index}`), spaces()]);
+  if (inbox !== current || body.index < inbox.index) return;
+  const newer = itemsOf(body.items).filter((item) => item.index > inbox.index);
+  inbox.items = [...newer, ...inbox.items].slice(0, MAX_ITEMS);
+  inbox.index = body.index;
+  inbox.readIndex = Math.max(inbox.readIndex, body.read_index);
+  const news = index && newer.find((item) => !item.isOwn);
+  if (news && byId("bell-said")) byId("bell-said").textContent = textOf(news);
+  if (byId("bell-panel")?.hidden === false) markRead();
   draw();
 }
 
-async function take(event) {
-  const type = event.type
-    .replace("deskraft.", "")
-    .replace("meeting.notified", `meeting.${event.data.notice}`);
-  if (!kept.user || !knows(`bell.told.${type}`)) return;
-  await spaces();
-  if (type === "user.colleague-booked") {
-    // Events name nobody.
-    const { colleagues } = (await apiRequest("GET", "/api/v1/me/colleagues")).body;
-    event.data.who = colleagues.filter((each) => each.id === event.data.colleague_id).map(nameOf)[0];
-    if (!event.data.who) return; // one has thought better of it
-  }
-  kept.items = [{ type, data: event.data, at: event.time }, ...kept.items].slice(0, KEPT);
-  const own = event.data.by_user_id === kept.user || BY_ONESELF.includes(type);
-  if (!own && byId("bell-panel")?.hidden !== false) kept.unread += 1;
-  remember();
-  if (!own && byId("bell-said")) byId("bell-said").textContent = textOf(kept.items[0]);
+function fetchSoon() {
+  if (isScheduled) return;
+  isScheduled = true;
+  setTimeout(() => {
+    isScheduled = false;
+    fetchNewer().catch(ignoreProblem);
+  }, DEBOUNCE_MS);
+}
+
+function markRead() {
+  if (!unread().length) return;
+  inbox.readIndex = inbox.index;
+  apiRequest("POST", `${PATH}/read`, { body: { index: inbox.index } }).catch(ignoreProblem);
+  draw();
 }
 
 /** @type {(() => void) | null} */
 let stop = null;
-function begin(now) {
+function begin(current) {
+  if ((current?.id ?? null) === inbox.userId) return;
   stop?.();
-  const before = JSON.parse(sessionStorage.getItem(PLACE) || "null");
-  kept = now && before?.user === now.id ? before : { user: now?.id ?? null, items: [], unread: 0 };
-  stop = user()
-    ? followOwn(TYPES, (event) => {
-        take(event).catch(console.error);
-      })
-    : null;
-  // What is kept is named anew once the spaces are known; until then by ids.
-  if (kept.items.length) spaces().then(draw, () => {});
-  remember();
+  inbox = emptyInbox(current?.id ?? null);
+  stop = current ? followOwn(TYPES, fetchSoon) : null;
+  fetchSoon();
+  draw();
 }
 onUser(begin);
-if (user()) begin(user());
+onReset(fetchSoon);
+onReopened(fetchSoon);
+begin(user());

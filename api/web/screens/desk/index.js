@@ -24,6 +24,7 @@ import { openAssignments } from "./assignments.js";
 import { bookFor } from "./new_booking.js";
 import { openPlans } from "./plans.js";
 import { seatsAndHours } from "./seats.js";
+import { searchKey, visitorsSection } from "./visitors.js";
 
 const RELOAD_MS = 200; // events that come together are one reading
 const MINUTE_MS = 60_000; // then somebody is late, or an hour is over
@@ -119,7 +120,8 @@ function controls(view, all) {
     autocomplete: "off",
     placeholder: translate("admin.search"),
     "aria-label": translate("admin.search"),
-    on: { input: () => view.day && draw(view) },
+    // Staff gets no event when a meeting's guests change, so a search starts from a fresh list.
+    on: { input: () => view.day && draw(view), focus: () => view.day && read(view) },
   });
   const spaces = el(
     "select",
@@ -181,11 +183,15 @@ const draw = (view) => keepingFocus(view.body, () => drawDay(view));
 
 function drawDay(view) {
   const { space, date, items } = view;
-  const wanted = view.search.value.trim().toLowerCase();
+  const wanted = searchKey(view.search.value.trim());
   const matches = (each) =>
-    [nameOf(each), each.user?.login || "", each.note || "", labelOf(space.id, each.seat_id)].some((text) =>
-      text.toLowerCase().includes(wanted),
-    );
+    [
+      nameOf(each),
+      each.user?.login || "",
+      each.note || "",
+      labelOf(space.id, each.seat_id),
+      ...(each.visitors ?? []).map(({ name }) => name),
+    ].some((text) => searchKey(text).includes(wanted));
   view.isWanted = (each) => wanted && matches(each);
   const shown = items
     .filter(matches)
@@ -198,6 +204,7 @@ function drawDay(view) {
   view.body.dataset.as = view.layout;
   clear(view.body).append(
     ...pendingRequests(view),
+    ...visitorsSection(items, wanted),
     el("p", {
       class: "quiet",
       role: "status",

@@ -27,7 +27,9 @@ export function bookingRow(view, booking) {
     el(
       "div",
       { class: "what" },
-      el("strong", { text: booking.seat_label }),
+      el("strong", {
+        text: [roomOf(booking) && booking.subject, booking.seat_label].filter(Boolean).join(" · "),
+      }),
       el("span", { text: spaceOf(booking.space_id)?.name || booking.space_name || booking.space_id }),
       notes(view, booking),
       booking.seat_unavailable &&
@@ -56,7 +58,7 @@ function notes(view, booking) {
     checkInFrom(booking),
     checkInUntil(booking),
   ];
-  const found = [booking.subject, booking.note, ...meetingNotes(booking)].filter(Boolean);
+  const found = [!roomOf(booking) && booking.subject, booking.note, ...meetingNotes(booking)].filter(Boolean);
   if (booking.approved_place)
     found.push(translate("mine.ifDeclined", { what: placeName(booking.approved_place) }));
   if (series)
@@ -148,7 +150,7 @@ async function decline(view, booking, button) {
     (other) =>
       other.user_id === booking.user_id &&
       other.created_at === booking.created_at &&
-      other.seat_id === booking.seat_id,
+      other.subject === booking.subject,
   );
   const scope =
     count > 1

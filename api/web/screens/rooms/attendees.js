@@ -89,7 +89,7 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
     clearTimeout(timer);
     const text = input.value.trim();
     const path = `/api/v1/invitees?search=${encodeURIComponent(text.slice(0, MAX_SEARCH))}`;
-    const members = text ? (await apiRequest("GET", path)).body.items : [];
+    const { items: members = [], directory = "" } = text ? (await apiRequest("GET", path)).body : {};
     if (text !== input.value.trim()) return;
     const guest = guestOf(text);
     offers.replaceChildren(
@@ -103,7 +103,12 @@ export function attendeeField(capacity, before = [], organiserId = user()?.id) {
         ),
       // The search leaves out members whom the user may not see, and a guest without an address is told nothing.
       ...(text && !members.length && !guest.email
-        ? [el("small", { class: "quiet", text: translate("rooms.noMatch") })]
+        ? [
+            el("small", {
+              class: "quiet",
+              text: translate(directory === "everyone" ? "rooms.notListed" : "rooms.noMatch"),
+            }),
+          ]
         : []),
       ...(guest.name ? [offer(guest, translate("rooms.asGuest", { name: guest.name }))] : []),
     );

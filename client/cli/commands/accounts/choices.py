@@ -12,7 +12,7 @@ from deskraft.client.cli.commands.booking.bookings import wish_of
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
-    from deskraft.wire.bookings import PersonView
+    from deskraft.wire.bookings import ListingView, PersonView
 
 
 @click.command()
@@ -150,3 +150,30 @@ def visibility(shown_to: str | None) -> None:
 
     found = context.run(work, explain=hints.advise)
     context.show({"shown_to": found}, f"Who sees where you sit: {found}, and staff.")
+
+
+@click.command()
+@click.argument("whom", required=False, type=click.Choice(["everyone", "known"]))
+@click.option("--listed/--unlisted", default=None, help="Return to the directory, or leave it.")
+@context.writing
+def directory(whom: str | None, listed: bool | None) -> None:
+    """Show or set whom members can find by name.
+
+    Administrators choose everyone, or known: only people whom a member already knows. Any user can opt out.
+
+    \b
+    Examples:
+      deskraft directory everyone
+      deskraft directory --unlisted
+    """
+
+    async def work(client: Client) -> ListingView:
+        if whom is not None:
+            await client.set_directory(whom)
+        if listed is not None:
+            await client.people.set_listed(listed)
+        return await client.people.listing()
+
+    listing = context.run(work, explain=hints.advise)
+    scope = "everyone who has not opted out" if listing.directory == "everyone" else "only people they know"
+    context.show(listing, f"Members can find {scope}." + ("" if listing.listed else " You have opted out."))

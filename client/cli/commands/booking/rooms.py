@@ -26,9 +26,15 @@ from deskraft.client.models import (
     Series,
     Wish,
 )
+from deskraft.wire.bookings import PeopleView
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
+
+_ONLY_KNOWN = (
+    "You can find only people who share their seat or a meeting with you. "
+    "An administrator can change that: deskraft directory everyone"
+)
 
 _space = click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="Only in this space.")
 _minutes = click.option(
@@ -124,7 +130,7 @@ def _nearest_times(places: Sequence[Alternative | RoomOffer]) -> str:
 @click.option(
     "--room", "seat_id", type=completion.SEAT, metavar="ROOM", help="[default: the smallest that fits]"
 )
-@click.option("--title", default="", metavar="TEXT", help="Visible to you and the users you invite.")
+@click.option("--title", default="", metavar="TEXT", help="Visible to you and the people you invite.")
 @_members
 @_guests
 @_minutes
@@ -358,11 +364,16 @@ def people(text: str) -> None:
     Example:
       deskraft room people ann
     """
-    found = context.run(lambda client: client.rooms.find_people(text), explain=hints.advise)
+
+    async def work(client: Client) -> PeopleView:
+        return await client.send("GET", "/api/v1/invitees", None, PeopleView, query={"search": text})
+
+    result = context.run(work, explain=hints.advise)
     table = render.table("Login", "Name")
-    for each in found:
+    for each in result.items:
         table.add_row(each.login, each.display_name or "")
-    context.show({"items": found}, table if found else "No user with that name is visible to you.")
+    reason = _ONLY_KNOWN if result.directory == "known" else "They may have left the directory."
+    context.show(result, table if result.items else f"No user with that name is visible to you. {reason}")
 
 
 @room.command()

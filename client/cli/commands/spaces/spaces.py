@@ -210,6 +210,8 @@ def day(space_id: str, date: str, as_csv: bool) -> None:
         state = "is here" if each.checked_in else "" if each.status == "confirmed" else each.status
         times = f"{each.starts_at:%H:%M}–{each.ends_at:%H:%M}"
         table.add_row(each.seat_id, times, who, state, each.note or "", each.id)
+        for visitor in each.visitors:
+            table.add_row("", "", f"{visitor.name} (visitor)", "", "", "")
     context.show(found, table if found.items else f"No bookings in {space_id} on {date}.")
 
 

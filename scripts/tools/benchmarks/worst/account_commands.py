@@ -10,9 +10,11 @@ from deskraft.statemachine.accounts.choices.model import (
     AddDevice,
     Device,
     Follow,
+    MarkInboxRead,
     RemoveDevice,
     SetDeputies,
     SetFavourites,
+    SetListed,
     ShowTo,
 )
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
@@ -89,6 +91,8 @@ fixed(SetLimits(MEMBER, (OwnPolicy(SPACE, GENEROUS),), (0, 0)))
 fixed(PutGroup("new", "New", new=True))
 fixed(RemoveGroup("g1"))
 fixed(ShowTo("groups"), by=MEMBER)
+fixed(SetListed(listed=False), by=MEMBER)
+fixed(MarkInboxRead(1), by=MEMBER)
 fixed(AddDevice(Device("new", "https://push.example/", "key", "auth", "en", "kid")), by=MEMBER)
 fixed(RemoveDevice("new"), by=MEMBER)
 fixed(EraseAccount(f"hash-{MEMBER}"), by=MEMBER)

@@ -12,7 +12,14 @@ from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.accounts.choices.model import Follow, SetDeputies, ShownTo, ShowTo
+from deskraft.statemachine.accounts.choices.model import (
+    Follow,
+    MarkInboxRead,
+    SetDeputies,
+    SetListed,
+    ShownTo,
+    ShowTo,
+)
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import (
@@ -237,6 +244,8 @@ def colleague(
     """
     others = [each for each in regulars if each != person.id]
     roll = rng.random()
+    if roll < 0.04 and state.version > 3:
+        return "preference", MarkInboxRead(state.index) if roll < 0.02 else SetListed(roll < 0.03)
     if roll < 0.25:
         return "deputies", SetDeputies(tuple(rng.sample(others, rng.randrange(3))))
     if roll < 0.4 and state.version > 1:

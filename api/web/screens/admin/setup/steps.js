@@ -7,6 +7,7 @@
 import { apiRequest } from "../../../lib/api.js";
 import { el, find } from "../../../lib/dom.js";
 import { change, changedOf, field, readSpace, t } from "../common.js";
+import { directoryField } from "../directory.js";
 import { limitFields } from "../limits.js";
 import { matchSeats, placeFields, typedOf } from "../places.js";
 import { planEditor } from "../plan.js";
@@ -128,6 +129,7 @@ async function rules(guide) {
     isUndecided ? "invitation" : settings.registration,
     setup.has_mail,
   );
+  const directory = directoryField(settings.directory);
   const limits = limitFields(isFirst ? FIRST_LIMITS : held.space.policy, { ofSpace: true });
   // Rooms have limits of their own. Without any, they could be booked years ahead.
   guide.limitsRooms ||=
@@ -137,11 +139,12 @@ async function rules(guide) {
   return {
     fields: [
       who.node,
+      directory.node,
       el("fieldset", {}, el("legend", { text: t("setup.limits") }), limits.common, limits.rare),
       guide.limitsRooms && el("p", { class: "note", text: t("setup.roomLimits") }),
     ],
     async save() {
-      const body = changedOf(settings, who.read());
+      const body = changedOf(settings, { ...who.read(), ...directory.read() });
       if (Object.keys(body).length)
         Object.assign(settings, (await apiRequest("PATCH", SETTINGS, { body })).body);
       guide.hasRules = true;

@@ -1,0 +1,44 @@
+"""The directory: whom a member can find by name, and each user's opt-out."""
+
+from __future__ import annotations
+
+from aiohttp import web
+
+from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.api.core.views.people import directory_of, has_opted_out
+from deskraft.statemachine.accounts.choices.model import SetListed
+from deskraft.wire.bookings import ListingView
+
+ROUTES = Routes()
+
+
+class ListingBody(Body, frozen=True):
+    """Whether every member may find me by name where the `directory` is `everyone`."""
+
+    listed: bool
+
+
+@ROUTES.get("/api/v1/me/directory", "Whether I am in the directory", {200: ListingView})
+async def get_listing(context: RequestContext, _: None) -> web.Response:
+    identity = context.identity()
+    state = await context.read_state()
+    user = context.user_of(state, identity)
+    return json_response(ListingView(directory_of(state), not has_opted_out(state, user.id)), context.index)
+
+
+@ROUTES.put(
+    "/api/v1/me/directory",
+    "Leave the directory, or return to it",
+    {204: None},
+    body=ListingBody,
+    problems=("no-room",),
+    example={"listed": False},
+)
+async def set_listing(context: RequestContext, body: ListingBody) -> web.Response:
+    """A user who has left is found only as with `directory: known`."""
+    outcome = await submit(context, SetListed(body.listed), body)
+    return empty_response(outcome.index)

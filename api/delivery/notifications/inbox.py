@@ -1,0 +1,161 @@
+"""The inbox behind the page's bell: a user's recent events, and how far they have read.
+
+It has no table of its own. It is read from the event feed, newest first, so it reaches back as far as the feed does.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import datetime
+from typing import Annotated, Any
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.auth.handlers import submit
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.local_time import cell_of_instant, instant_of_cell, instant_of_ms, zone_of
+from deskraft.api.core.problems import parameter_error
+from deskraft.api.core.routing.bodies import Body
+from deskraft.api.core.routing.endpoint import Parameter
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import empty_response, json_response
+from deskraft.node.delivery.cloudevents import PublicEvent, place_text, to_public_event
+from deskraft.statemachine.accounts.choices.model import MarkInboxRead
+from deskraft.statemachine.booking.rooms.model import AttendeeDeclined
+from deskraft.statemachine.delivery.notifications.model import ColleagueBooked
+from deskraft.statemachine.event_log import EventPosition
+from deskraft.statemachine.protocol import Event
+from deskraft.statemachine.state import State
+from deskraft.wire.events import InboxItemView, InboxView
+
+MAX_ITEMS = 200
+MAX_AGE_MS = 30 * 24 * 3_600_000
+EVENTS_PER_TURN = 2_000
+MAX_INDEX = 2**53 - 1
+
+_TYPES = (
+    "deskraft.booking.",
+    "deskraft.waitlist.",
+    "deskraft.meeting.",
+    "deskraft.user.colleague-booked",
+    "deskraft.user.requests-waiting",
+)
+_NOT_SHOWN = ("deskraft.booking.noted", "deskraft.meeting.invitation-due")
+
+ROUTES = Routes()
+
+
+def _parse_index(text: str) -> int:
+    if not (text.isascii() and text.isdigit() and len(text) <= 16):
+        raise parameter_error("after", "must be the `index` of an earlier response")
+    return int(text)
+
+
+AFTER = Parameter(
+    "after", "Only what is newer than this `index`.", {"type": "integer", "minimum": 0}, _parse_index
+)
+
+
+class ReadBody(Body, frozen=True):
+    """How far the inbox has been read."""
+
+    index: Annotated[int, Meta(ge=0, le=MAX_INDEX, description="The `index` of the inbox that was shown.")]
+
+
+@ROUTES.get("/api/v1/me/inbox", "What happened to my bookings and meetings", {200: InboxView}, query=(AFTER,))
+async def inbox(context: RequestContext, _: None) -> web.Response:
+    """At most 200 events of the last 30 days, newest first, as far as the event feed keeps them."""
+    identity = context.identity()
+    state = await context.read_state()
+    user_id = context.user_of(state, identity).id
+    index, after = state.index, context.query.get("after", 0)
+    oldest_ms = context.services.replica.now_ms() - MAX_AGE_MS
+    items: list[InboxItemView] = []
+    before: EventPosition = (index + 1, 0)
+    while before[0] > after and len(items) < MAX_ITEMS:
+        rows = state.feed.before(before, EVENTS_PER_TURN)
+        if not rows or rows[-1][2].at_ms < oldest_ms:
+            break
+        for row_index, position, event in reversed(state.feed.naming(user_id, rows)):
+            is_wanted = row_index > after and event.at_ms >= oldest_ms and len(items) < MAX_ITEMS
+            if is_wanted and _recipient(event) == user_id:
+                items += _items(state, user_id, (row_index, position), event)
+        before = rows[0][:2]
+        await asyncio.sleep(0)
+    choices = state.accounts.choices.get(user_id)
+    return json_response(InboxView(items, index, choices.inbox_read_index if choices else 0), context.index)
+
+
+def _recipient(event: Event) -> str:
+    """Whom an event is about. It is much cheaper than the public form, and staff are named in many events about others."""
+    if isinstance(event, AttendeeDeclined):
+        return event.booking.user_id
+    record = event if hasattr(event, "user_id") else getattr(event, "booking", getattr(event, "waiter", None))
+    return getattr(record, "user_id", "")
+
+
+def _items(state: State, user_id: str, place: EventPosition, event: Event) -> list[InboxItemView]:
+    """The event as an item, if the inbox shows it."""
+    public = to_public_event(event)
+    if user_id not in public.users or not public.type.startswith(_TYPES) or public.type in _NOT_SHOWN:
+        return []
+    name = _name(state, user_id, event)
+    if isinstance(event, ColleagueBooked) and name is None:
+        return []
+    title = _title(state, user_id, public)
+    return [
+        InboxItemView(
+            place_text(place), public.type, instant_of_ms(public.at_ms), _data(state, public), title, name
+        )
+    ]
+
+
+def _data(state: State, public: PublicEvent) -> dict[str, Any]:
+    """The event's data without a move's old place, and with its times in the space's zone."""
+    data = {name: value for name, value in public.data.items() if name != "before"}
+    space = state.spaces.by_id.get(data.get("space_id", ""))
+    zone = zone_of("UTC" if space is None else space.timezone)
+    for name in data.keys() & {"starts_at", "ends_at"}:
+        data[name] = instant_of_cell(cell_of_instant(datetime.fromisoformat(data[name])), zone)
+    return data
+
+
+def _title(state: State, user_id: str, public: PublicEvent) -> str | None:
+    """The current title, for the organiser and for those who are still on the list."""
+    booking = state.bookings.by_id.get(public.data.get("booking_id", ""))
+    if booking is None or (details := state.bookings.details.get(booking.id)) is None:
+        return None
+    meeting = state.meetings.by_booking.get(booking.id)
+    may_see = booking.user_id == user_id or (meeting is not None and meeting.member(user_id) is not None)
+    return details.subject or None if may_see else None
+
+
+def _name(state: State, user_id: str, event: Event) -> str | None:
+    """Who declined, or which colleague booked, if the user still follows them."""
+    other_id = ""
+    if isinstance(event, AttendeeDeclined):
+        meeting = state.meetings.by_booking.get(event.booking.id)
+        if not event.user_id and meeting is not None and (guest := meeting.numbered(event.number)):
+            return guest.name or None
+        other_id = event.user_id
+    elif isinstance(event, ColleagueBooked) and user_id in state.accounts.followers.get(
+        event.booking.user_id, ()
+    ):
+        other_id = event.booking.user_id
+    other = state.accounts.users.get(other_id)
+    return None if other is None else other.display_name or other.login or None
+
+
+@ROUTES.post(
+    "/api/v1/me/inbox/read",
+    "Mark my inbox as read",
+    {204: None},
+    body=ReadBody,
+    problems=("no-room",),
+    example={"index": 41},
+)
+async def mark_read(context: RequestContext, body: ReadBody) -> web.Response:
+    """It counts in every browser. An index below the stored one changes nothing."""
+    outcome = await submit(context, MarkInboxRead(body.index), body)
+    return empty_response(outcome.index)

@@ -1,0 +1,12 @@
+// The setting `directory`, for the registration screen and the setup guide.
+
+import { choice, field, t } from "./common.js";
+
+export function directoryField(chosen) {
+  const options = ["everyone", "known"].map((value) => [value, t(`directory.${value}`)]);
+  const select = choice(options, chosen, { name: "directory" });
+  return {
+    node: field(t("directory"), select, t("directoryHint")),
+    read: () => ({ directory: select.value }),
+  };
+}

@@ -1,0 +1,44 @@
+// The visitors of a day: the guests of its meetings, with their time, room and host.
+
+import { el } from "../../lib/dom.js";
+import { locale, translate } from "../../lib/i18n.js";
+import { isLive, labelOf } from "../../lib/spaces.js";
+import { hoursName } from "../../lib/time.js";
+import { nameOf } from "./actions.js";
+
+/** The text without case and accents, so that "jose" finds "José". */
+export const searchKey = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+
+/** The section for the visitors whose name, host or room has the text; empty when there are none. */
+export function visitorsSection(items, text) {
+  const words = searchKey(text).split(/\s+/);
+  const visits = items
+    .filter((item) => isLive(item) || item.status === "completed")
+    .flatMap((item) =>
+      (item.visitors ?? []).map(({ name }) => ({ name, item, room: labelOf(item.space_id, item.seat_id) })),
+    )
+    .filter(({ name, item, room }) =>
+      words.every((word) => searchKey(`${name} ${nameOf(item)} ${room}`).includes(word)),
+    )
+    .sort(
+      (one, other) =>
+        Date.parse(one.item.starts_at) - Date.parse(other.item.starts_at) ||
+        one.name.localeCompare(other.name, locale()),
+    );
+  if (!visits.length) return [];
+  const row = ({ name, item, room }) =>
+    el(
+      "li",
+      { data: { visitor: name } },
+      el("strong", { text: name }),
+      ` · ${hoursName(item.starts_at, item.ends_at)} · ${room} · ${translate("rooms.organiser", { name: nameOf(item) })}`,
+    );
+  return [
+    el(
+      "section",
+      { class: "card desk-visitors", "aria-labelledby": "desk-visitors" },
+      el("h3", { id: "desk-visitors", text: translate("desk.visitors", { count: visits.length }) }),
+      el("ul", { class: "plain" }, visits.map(row)),
+    ),
+  ];
+}

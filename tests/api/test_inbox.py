@@ -1,0 +1,54 @@
+"""The inbox behind the bell."""
+
+from deskraft.api.delivery.notifications import inbox
+from tests.api.conftest import expect_problem
+from tests.api.test_admin_spaces import good
+from tests.api.test_rooms import office
+
+__all__ = ["office"]
+
+INBOX = "/api/v1/me/inbox"
+
+
+async def items(office, token, query=""):
+    result = await office.get(INBOX + query, token)
+    return [(item["type"].removeprefix("deskraft."), item["title"], item["name"]) for item in result["items"]]
+
+
+async def test_each_user_gets_their_own_events_newest_first(office, monkeypatch):
+    monkeypatch.setattr(inbox, "EVENTS_PER_TURN", 3)
+    meeting = await office.book("B1", subject="Budget", attendees=[{"user_id": office.bob_id}])
+    index = (await office.get(INBOX))["index"]
+    await good(await office.node.post(f"{meeting}/attendees/decline", {}, office.bob))
+    await office.book("A2", token=office.admin, user_id=office.bob_id)
+
+    declined = ("meeting.declined", "Budget", "bob")
+    assert await items(office, office.alice) == [declined, ("booking.confirmed", "Budget", None)]
+    assert await items(office, office.alice, f"?after={index}") == [declined]
+    desk = ("booking.confirmed", None, None)
+    assert (bobs := await items(office, office.bob))[0] == desk and bobs[-1] == (
+        "meeting.notified",
+        "Budget",
+        None,
+    )
+    assert await items(office, office.admin) == []
+
+    await good(await office.node.put(f"{meeting}/attendees", {"attendees": []}, office.alice))
+    assert {title for _, title, _ in await items(office, office.bob)} == {None}, "he is no longer on the list"
+    monkeypatch.setattr(inbox, "MAX_ITEMS", 1)
+    assert await items(office, office.alice) == [declined]
+    office.node.replica.advance(60)
+    monkeypatch.setattr(inbox, "MAX_AGE_MS", 59_000)
+    assert await items(office, office.alice) == []
+    await expect_problem(await office.node.get(INBOX), 401, "unauthenticated")
+
+
+async def test_the_read_marker_only_advances_and_never_covers_the_future(office):
+    async def mark(index):
+        assert (await office.node.post(f"{INBOX}/read", {"index": index}, office.alice)).status == 204
+        return (await office.get(INBOX))["read_index"]
+
+    index = (await office.get(INBOX))["index"]
+    assert await mark(index) == await mark(1) == index
+    assert index < await mark(10**12) < (await office.get(INBOX))["index"]
+    assert (await office.get(INBOX, office.bob))["read_index"] == 0

@@ -1,0 +1,91 @@
+"""The people of a meeting on the page: finding colleagues, an attendee's bell, and visitors at the front desk."""
+
+from playwright.async_api import expect
+
+from tests.api.conftest import PASSWORD
+from tests.api.test_admin_spaces import good
+from tests.api.test_directory import LISTING, SETTINGS
+from tests.api.test_rooms import Office
+from tests.browser.owners import MONDAY, called, own_screen, place, set_clock
+from tests.browser.pages import log_in
+from tests.browser.test_room_timeline import cell
+from tests.browser.test_rooms import look
+
+
+async def test_the_search_says_why_it_finds_no_colleague(node, open_page):
+    office = await Office().open(node)
+    await good(await node.patch(SETTINGS, {"registration": "closed"}, office.admin))
+    page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
+    await cell(page, "B1", "10:00").click()
+    await page.locator("dialog [name=attendee]").fill("bob")
+    await expect(page.locator(".rooms-offers")).to_contain_text("an administrator can open the directory")
+
+    await node.post(f"/api/v1/admin/users/{office.bob_id}/promote", None, office.admin)
+    bob = await open_page("about:blank", language="ru", device="phone")
+    await set_clock(bob, node)
+    await bob.goto(str(node.client.make_url("/#/admin/registration")))
+    await log_in(bob, "bob", PASSWORD)
+    await bob.locator("[name=directory]").select_option("everyone")
+    async with bob.expect_response(lambda response: response.request.method == "PATCH"):
+        await bob.locator("main form button.main").click()
+    await page.locator("dialog [name=attendee]").fill("bo")
+    await expect(page.locator("[data-offer=member]")).to_have_text("bob")
+
+    await expect(bob.locator(".admin-unsaved")).to_be_empty()
+    await bob.evaluate("location.hash = '#/account'")
+    async with bob.expect_response(lambda response: response.request.method == "PUT"):
+        await bob.locator("[name=listed]").uncheck()
+    assert (await office.get(LISTING, office.bob))["listed"] is False
+    await page.locator("dialog [name=attendee]").fill("bob")
+    await expect(page.locator(".rooms-offers")).to_contain_text("No colleague with that name")
+
+
+async def test_the_bell_shows_what_happened_in_any_browser(node, open_page):
+    office = await Office().open(node)
+    meeting = {
+        "subject": "Budget",
+        "attendees": [{"user_id": office.alice_id}],
+        "rrule": "FREQ=WEEKLY;COUNT=10",
+    }
+    series = await called(node, office.bob, "/api/v1/series", place("B1", MONDAY, 10) | meeting)
+    first = await own_screen(node, open_page, "mine", language="en")
+    second = await own_screen(node, open_page, "mine", language="en")
+    for page in (first, second):
+        await expect(page.locator("#bell-count")).to_have_text("1")
+    await first.locator("#bell").click()
+    item = first.locator("#bell-list li")
+    await expect(item).to_contain_text("invited to a meeting: Budget, Desk B1, 23 Nov")
+    await expect(item).to_contain_text("And 9 more.")
+    await expect(second.locator("#bell-count")).to_be_empty()
+
+    await called(node, office.bob, f"/api/v1/series/{series['id']}/cancel", {})
+    node.replica.advance(60)
+    await node.register("carol")  # an entry, which fires the timers
+    await second.reload()
+    await expect(second.locator("#bell-list li")).to_contain_text(["removed from your bookings", "invited"])
+
+
+async def test_the_front_desk_lists_and_finds_visitors(node, open_page):
+    office = await Office().open(node)
+    await called(node, office.admin, f"/api/v1/admin/users/{office.alice_id}/staff", {"staff_of": ["hq"]})
+    guests = [
+        {"name": "José <b>"},
+        {"name": "Vera", "email": "vera@example.org"},
+        {"user_id": office.alice_id},
+    ]
+    meeting = await office.book(token=office.bob, attendees=guests, **place("B1", MONDAY, 10))
+    day = f"/api/v1/spaces/hq/day?date={MONDAY}"
+    assert (await office.get(day))["items"][0]["visitors"] == [{"name": "José <b>"}, {"name": "Vera"}]
+    assert "José <b>; Vera" in await (await node.get(f"{day}&format=csv", office.alice)).text()
+
+    page = await own_screen(node, open_page, f"desk?date={MONDAY}", language="ru", device="phone")
+    visitors = page.locator("[data-visitor]")
+    await expect(visitors).to_contain_text(["José <b> · 10:00–11:00 · Desk B1", "Vera"])
+    await look(page)
+    await good(
+        await node.put(f"{meeting}/attendees", {"attendees": [{"name": "Josef"}, *guests]}, office.bob)
+    )
+    await page.locator("main [type=search]").fill("jose")
+    await expect(visitors).to_contain_text(["José", "Josef"])
+    await expect(visitors).to_have_count(2)
+    await expect(page.locator("[data-booking]")).to_have_count(1)
