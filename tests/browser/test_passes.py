@@ -25,7 +25,7 @@ async def test_staff_grants_corrects_and_exports(node: Node, open_page: OpenPage
     await page.get_by_role("button", name="Grant passes").click()
     await page.locator("dialog [name=who]").fill("alice")
     await page.locator("dialog [name=amount]").fill("10")
-    await page.locator("dialog [name=expires_on]").fill("2027-03-31")
+    await page.locator("dialog [name=valid_until]").fill("2027-03-31")
     await assert_accessible(page)
     await submit(page)
     await page.get_by_role("button", name="Correct: alice").click()
@@ -33,6 +33,7 @@ async def test_staff_grants_corrects_and_exports(node: Node, open_page: OpenPage
     await page.locator("dialog [name=reason]").fill("Came without a booking")
     await submit(page)
     await expect(page.locator("[data-balance]")).to_contain_text("9 desk days")
+    await expect(page.locator("[data-balance]")).to_contain_text("For dates until")
     await expect(page.locator("[data-line=corrected]")).to_contain_text("Came without a booking")
     await assert_accessible(page)
     async with page.expect_download() as saved:
@@ -104,7 +105,8 @@ async def test_an_administrator_requires_passes_and_imports_balances(node: Node,
     await page.locator("[data-rule=passes_required]").get_by_role("switch").check()
     await page.get_by_role("button", name="Save", exact=True).click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
-    assert (await good(await node.get("/api/v1/spaces/hq")))["policy"]["passes_required"]
+    policy = (await good(await node.get("/api/v1/spaces/hq")))["policy"]
+    assert policy["passes_required"] and policy["one_seat_at_a_time"]
     await show(page, "tables")
     form = page.locator(".table-import")
     await form.locator("[name=what]").select_option("passes")
@@ -117,3 +119,54 @@ async def test_an_administrator_requires_passes_and_imports_balances(node: Node,
     assert [
         each["balance"] for each in (await good(await node.get("/api/v1/me/passes", alice)))["balances"]
     ] == [10]
+
+
+async def test_a_group_is_exempt_only_by_its_switch(node: Node, page) -> None:
+    admin = await node.admin()
+    await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
+    await good(await node.patch(HQ, {"group_policies": [{"group": "team", "policy": {"horizon_days": 60}}]}, admin))
+    await show(page, "space?id=hq&tab=rules")
+    save = page.get_by_role("button", name="Save", exact=True)
+    await page.get_by_role("switch", name="Require a pass").check()
+    await save.click()
+    await expect(page.locator("#toasts")).to_contain_text("Saved.")
+    assert (await good(await node.get(HQ, admin)))["warnings"] == []
+    await page.get_by_role("button", name="Edit: Team").click()
+    waiver = page.get_by_role("switch", name="Books without passes")
+    await expect(waiver).not_to_be_checked()
+    await waiver.check()
+    await submit(page)
+    await save.click()
+    await expect(page.locator("[data-exempt]")).to_have_text("Booking without passes: Group “Team”.")
+    await page.evaluate("location.hash = '#/desk/passes'")
+    await expect(page.locator(".passes [data-exempt]")).to_contain_text("Team")
+
+
+async def test_making_a_room_first_lists_the_fixed_desk_that_ends(node: Node, page) -> None:
+    fixed = {"seat_id": "A1", "user_id": await id_of(node, await node.user()), "from": TUESDAY}
+    await called(node, await node.admin(), "/api/v1/spaces/hq/assignments", fixed)
+    await show(page, "space?id=hq&tab=seats")
+    await page.get_by_role("button", name="Edit: A1").click()
+    await page.locator("dialog [name=kind]").select_option("room")
+    await page.locator("dialog [name=capacity]").fill("4")
+    await page.locator("dialog").get_by_role("button", name="Save").click()
+    await expect(page.locator("dialog [data-assignment]")).to_contain_text("alice")
+    assert not node.replica.state.spaces.is_room("hq", "A1")
+    await page.get_by_role("button", name="Apply").click()
+    await expect(page.locator("#toasts")).to_contain_text("Saved.")
+
+
+async def test_a_grant_to_her_group_reaches_the_open_screen(node: Node, open_page: OpenPage) -> None:
+    admin, alice_id = await node.admin(), await id_of(node, await node.user())
+    await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
+    await node.post("/api/v1/admin/groups/team/members", {"add": [alice_id]}, admin)
+    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await open_day(page, "hq", MONDAY)
+    await expect(page.locator(".book-count")).to_have_text("4 of 4 desks free · you need a pass")
+    await called(node, admin, "/api/v1/admin/passes", {"group_id": "team", "unit": "day", "amount": 1})
+    await expect(page.locator(".book-count")).to_have_text("4 of 4 desks free")
+    await expect(tile(page, "A1")).to_have_attribute("data-state", "free")
+    await good(await node.patch(HQ, {"policy": {"passes_required": False}}, admin))
+    await page.evaluate("location.hash = '#/mine'")
+    await expect(page.get_by_role("link", name="My passes")).to_be_visible()

@@ -14,6 +14,7 @@ import { el } from "../../lib/dom.js";
 import { nameOf } from "../../lib/session.js";
 import { fieldsOf } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
+import { showWarnings } from "../passes/parts.js";
 import { check, field, form, t } from "./forms.js";
 import { LIMITS, limitsText, limitText } from "./limits.js";
 import { sentenceText, UNITS } from "./sentences.js";
@@ -67,9 +68,9 @@ export async function change(
   for (;;) {
     const body = typeof wish === "function" ? wish() : wish;
     try {
-      if (look && !touched) {
+      if ((look || mayEndFixedDesks(method, body)) && !touched) {
         const preview = (await apiRequest(method, `${base}?dry_run=true`, { body, etag: held.etag })).body;
-        touched = { count: preview.affected, token: preview.token, bookings: preview.bookings };
+        if (look || preview.affected) touched = { ...preview, count: preview.affected };
       }
       if (touched) {
         consent = await consentTo({ title, description, touched, seen, reason: body.reason });
@@ -77,6 +78,7 @@ export async function change(
       }
       const answer = await apiRequest(method, base, { body: { ...body, ...consent }, etag: held.etag });
       held.etag = answer.etag || `"${answer.body.revision}"`;
+      showWarnings(answer.body);
       return answer.body;
     } catch (problem) {
       if (problem.code === "affected-changed") {
@@ -94,12 +96,33 @@ export async function change(
   }
 }
 
+/** Whether a request retires a space or a seat, or makes a seat a room. */
+const mayEndFixedDesks = (method, body) =>
+  (method === "PATCH" ? [body] : (body.change ?? [])).some(({ retired, kind }) => retired || kind === "room");
+
+function endedList(assignments) {
+  if (!assignments.length) return null;
+  const sentence = t("endsFixed", { number: assignments.length });
+  const row = (desk) =>
+    el(
+      "li",
+      { data: { assignment: desk.id } },
+      el("b", { text: desk.seat_label }),
+      el("span", { text: desk.user ? nameOf(desk.user) : "—" }),
+    );
+  return [
+    el("p", { class: "admin-touched", text: sentence }),
+    el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, assignments.map(row)),
+  ];
+}
+
 /**
  * Show what a change touches and ask what shall become of it. Resolves with the fields of consent, or
  * undefined.
  */
 async function consentTo({ title, description, touched, seen, reason = "" }) {
-  const { count, bookings, token } = touched;
+  const { bookings, token, assignments = [] } = touched;
+  const count = touched.count - assignments.length;
   const people = new Set(bookings.map((each) => each.user_id || each.id)).size;
   const known = seen && new Set(seen.bookings.map((each) => each.id));
   const names = await loginsOf(bookings);
@@ -126,6 +149,7 @@ async function consentTo({ title, description, touched, seen, reason = "" }) {
     content: [
       description && el("p", { text: description }),
       seen && el("p", { class: "warn", role: "status", text: t("listChanged") }),
+      endedList(assignments),
       el("p", { class: "admin-touched", data: { count }, text: sentence }),
       count > 0 && el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, ...rows),
       count > bookings.length &&
@@ -189,7 +213,7 @@ function traits({ space, retired, retired_seats: gone }) {
   for (const each of Object.keys(LIMITS)) found.set(t(`rule.${each}`), limitText(each, space.policy[each]));
   for (const each of space.day_parts)
     found.set(`${t("dayParts")}: ${each.name}`, `${each.starts}–${each.ends}`);
-  for (const each of space.group_policies) found.set(each.group.name, limitsText(each.policy));
+  for (const each of space.group_policies) found.set(each.group.name, limitsText(each.policy, space.policy));
   for (const each of space.zone_rules) found.set(t("zoneOf", { zone: each.zone }), whoseText(each));
   for (const each of fieldsOf(space))
     found.set(

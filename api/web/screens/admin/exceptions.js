@@ -10,19 +10,24 @@ import { numberSetting, switchSetting, UNITS } from "./sentences.js";
  * `edit(row, value)` resolves with a new value, null for none, or undefined.
  *
  * `read()` lays the draft over `stored()`, so another administrator's change of another row is kept, and so is
- * the order, which decides between two groups of one person.
+ * the order, which decides between two groups of one person. `refresh()` describes the rows anew.
  */
 function draftList({ kind, rows, stored, describe, edit }) {
   const draft = new Map();
   const read = () => new Map([...new Map([...stored(), ...draft])].filter(([, value]) => value));
   const noted = el("input", { type: "hidden", value: JSON.stringify([...read()]) }); // makes the form unsaved
+  const texts = new Map(rows.map(({ key }) => [key, el("span")]));
+  const refresh = () => {
+    const values = read();
+    for (const [key, text] of texts) fill(text, describe(values.get(key), key));
+  };
+  refresh();
   const items = rows.map((row) => {
-    const text = el("span", { text: describe(read().get(row.key)) });
     const open = async () => {
       const value = await edit(row, read().get(row.key));
       if (value === undefined) return;
       draft.set(row.key, value);
-      fill(text, describe(value));
+      refresh();
       noted.value = JSON.stringify([...read()]);
       noted.dispatchEvent(new Event("input", { bubbles: true }));
     };
@@ -30,11 +35,11 @@ function draftList({ kind, rows, stored, describe, edit }) {
       "li",
       { data: { [kind]: row.key } },
       el("b", { text: row.name }),
-      text,
+      texts.get(row.key),
       button(t("edit"), open, "quiet", { "aria-label": `${t("edit")}: ${row.name}` }),
     );
   });
-  return { nodes: [items.length > 0 && el("ul", { class: "admin-list" }, items), noted], read };
+  return { nodes: [items.length > 0 && el("ul", { class: "admin-list" }, items), noted], read, refresh };
 }
 
 /** Ask which groups a zone is for, and whether staff approves bookings there. */
@@ -79,16 +84,20 @@ async function promptForZone(zone, known, groups) {
   return rule && (rule.groups.length || rule.approval_minutes || rule.passes_required ? rule : null);
 }
 
-/** Who may book in each zone. `read()` gives `zone_rules`. */
-export function zoneRules(held, groups) {
+/** Who may book in each zone. `read()` gives `zone_rules`. Calls `onPasses` when a zone starts to require them. */
+export function zoneRules(held, groups, onPasses) {
   const stored = () => new Map(held.space.zone_rules.map((each) => [each.zone, each]));
   const names = [...new Set([...held.space.zones, ...stored().keys()])].sort();
   const { nodes, read } = draftList({
     kind: "zone",
     rows: names.map((name) => ({ key: name, name })),
     stored,
-    describe: whoseText,
-    edit: ({ name }, known) => promptForZone(name, known, groups),
+    describe: (rule) => whoseText(rule),
+    async edit({ name }, before) {
+      const rule = await promptForZone(name, before, groups);
+      if (rule?.passes_required && !before?.passes_required) onPasses();
+      return rule;
+    },
   });
   const hint = el("p", { class: "note", text: t(names.length ? "zonesHint" : "noZones") });
   return {
@@ -98,19 +107,37 @@ export function zoneRules(held, groups) {
   };
 }
 
-/** Groups with limits of their own, which start as a copy of `general()`. `read()` gives `group_policies`. */
+/**
+ * Groups with limits of their own, which start as a copy of `general()`. `read()` gives `group_policies`. When the
+ * form turns passes on, these groups pay too, unless they are exempted explicitly.
+ */
 export function groupLimits(held, groups, general) {
+  const paying = { passes_required: true, one_seat_at_a_time: true };
+  const waived = new Set(); // the groups whose "Books without passes" was switched on here
+  const follow = (id, policy) =>
+    policy &&
+    general().passes_required &&
+    !held.space.policy.passes_required &&
+    !waived.has(id) &&
+    !policy.passes_required
+      ? { ...policy, ...paying }
+      : policy;
   const stored = () => new Map(held.space.group_policies.map((each) => [each.group.id, each.policy]));
-  const { nodes, read } = draftList({
+  const { nodes, read, refresh } = draftList({
     kind: "group",
     rows: groups.map(({ id, name }) => ({ key: id, name })),
     stored,
-    describe: limitsText,
-    edit: ({ name }, known) => promptForPolicy(name, known ?? general(), t("done")),
+    describe: (policy, id) => limitsText(follow(id, policy), general()),
+    async edit({ key, name }, before) {
+      const policy = await promptForPolicy(name, follow(key, before), general(), t("done"));
+      if (policy && general().passes_required && !policy.passes_required) waived.add(key);
+      return policy;
+    },
   });
   const hint = el("p", { class: "note", text: t(groups.length ? "groupLimitsHint" : "noGroups") });
   return {
     node: folded(t("groupLimits"), [hint, nodes], stored().size > 0),
-    read: () => [...read()].map(([group, policy]) => ({ group, policy: sent(policy) })),
+    read: () => [...read()].map(([group, policy]) => ({ group, policy: sent(follow(group, policy)) })),
+    refresh,
   };
 }

@@ -6,6 +6,7 @@ import { rowActions } from "../../lib/row_actions.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { empty } from "../../lib/ui.js";
+import { showWarnings } from "../passes/parts.js";
 import { button, field, fill, folded, form, frame, href, load, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
@@ -77,7 +78,7 @@ function group(container, id) {
       const { name, members } = (await apiRequest("GET", pathOf(id))).body;
       fill(container.querySelector("h1"), name);
       const change = async (wish) => {
-        await apiRequest("POST", pathOf(id, "/members"), { body: wish });
+        showWarnings((await apiRequest("POST", pathOf(id, "/members"), { body: wish })).body);
         return true;
       };
       const act = (title, parts) =>

@@ -31,20 +31,64 @@ export function limitText(name, value) {
   return value === true ? t(`rule.${name}`) : sentenceText(name, value, LIMITS[name].units);
 }
 
-/** The limits of a group or a person; without any they are those of everybody. */
-export function limitsText(policy) {
+/** The limits of a group or a person, which replace `general`; without any they are those of everybody. */
+export function limitsText(policy, general) {
   if (!policy) return t("asOthers");
-  const set = Object.keys(LIMITS).filter((name) => policy[name]);
-  return set.map((name) => limitText(name, policy[name])).join(" · ") || t("noLimits");
+  const texts = Object.keys(LIMITS)
+    .filter((name) => policy[name])
+    .map((name) => limitText(name, policy[name]));
+  if (general?.passes_required && !policy.passes_required) texts.unshift(t("rule.without_passes"));
+  return texts.join(" · ") || t("noLimits");
 }
 
-/** The settings of a policy: the `common` ones, the `rare` ones folded away unless one is on, and `read()`. */
-export function limitFields(policy, { ofSpace = false, without = /** @type {string[]} */ ([]) } = {}) {
+/** The policy that a person's own limits in a space replace: that of their first group with one, or the space's. */
+export const inheritedPolicy = (space, who) =>
+  space.group_policies.find(({ group }) => who.groups.some(({ id }) => id === group.id))?.policy ??
+  space.policy;
+
+/** Turn on "one seat at a time" with passes, and warn while it is off: one desk day would pay for all desks. */
+function linkOneSeat(oneSeat, passes) {
+  const warning = el("p", { class: "note warn", role: "status" });
+  const update = () => {
+    warning.textContent = passes.read() && !oneSeat.read() ? t("severalSeats") : "";
+    warning.hidden = !warning.textContent;
+  };
+  const follow = () => {
+    if (passes.read()) oneSeat.input.checked = true;
+    update();
+  };
+  oneSeat.node.append(warning);
+  oneSeat.input.addEventListener("change", update);
+  passes.input.addEventListener("input", follow);
+  update();
+}
+
+/** "Books without passes": `passes_required` the other way round, for limits that replace a paying policy. */
+function waiverSetting(policy) {
+  const waiver = switchSetting("without_passes", !policy?.passes_required, t("withoutPassesHint"));
+  return { ...waiver, name: "passes_required", read: () => !waiver.read() };
+}
+
+/**
+ * The settings of a policy: the `common` ones, the `rare` ones folded away unless one is on, `read()`, and
+ * `requireOneSeat()`. `waivable`: it replaces a policy that requires passes.
+ */
+export function limitFields(
+  policy,
+  { ofSpace = false, waivable = false, without = /** @type {string[]} */ ([]) } = {},
+) {
+  /** @type {any[]} */
   const all = Object.entries(LIMITS)
     .filter(([name, limit]) => (ofSpace || !("spaceOnly" in limit)) && !without.includes(name))
-    .map(([name, limit]) =>
-      "units" in limit ? numberSetting(name, policy?.[name], limit) : switchSetting(name, policy?.[name]),
-    );
+    .map(([name, limit]) => {
+      if ("units" in limit) return numberSetting(name, policy?.[name], limit);
+      return waivable && name === "passes_required"
+        ? waiverSetting(policy)
+        : switchSetting(name, policy?.[name]);
+    });
+  const named = (wanted) => all.find(({ name }) => name === wanted);
+  const [oneSeat, passes] = [named("one_seat_at_a_time"), named("passes_required")];
+  if (oneSeat && passes) linkOneSeat(oneSeat, passes);
   const rare = all.filter(({ name }) => LIMITS[name].rare);
   return {
     common: all.filter((each) => !rare.includes(each)).map((each) => each.node),
@@ -58,16 +102,17 @@ export function limitFields(policy, { ofSpace = false, without = /** @type {stri
       rare.some((each) => each.read()),
     ),
     read: () => Object.fromEntries(all.map((each) => [each.name, each.read()])),
+    requireOneSeat: () => oneSeat.read() || oneSeat.input.click(),
   };
 }
 
 /**
- * Ask for a policy that counts instead of another, starting from `policy`. Resolves with it, with null for none,
- * or undefined when dismissed.
+ * Ask for a policy that replaces `general`, starting from `policy` or else from `general`.
+ * Resolves with it, with null for none, or undefined when dismissed.
  */
-export async function promptForPolicy(title, policy, send = t("save")) {
+export async function promptForPolicy(title, policy, general, send = t("save")) {
   const own = el("input", { type: "checkbox", checked: true });
-  const { common, rare, read } = limitFields(policy);
+  const { common, rare, read } = limitFields(policy ?? general, { waivable: general?.passes_required });
   const limits = el("fieldset", { "aria-label": t("ownLimits") }, common, rare);
   own.addEventListener("change", () => {
     limits.hidden = limits.disabled = !own.checked;

@@ -6,6 +6,7 @@ import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
+import { showWarnings } from "../passes/parts.js";
 import {
   button,
   check,
@@ -22,7 +23,7 @@ import {
   span,
   t,
 } from "./common.js";
-import { promptForPolicy } from "./limits.js";
+import { inheritedPolicy, promptForPolicy } from "./limits.js";
 
 const pathOf = (id, act = "") => `/api/v1/admin/users/${encodeURIComponent(id)}${act && `/${act}`}`;
 
@@ -156,13 +157,17 @@ async function limits(who, draw) {
   const set = async (wish) => {
     const { policies, barred } = { ...who.limits, ...wish };
     const body = { policies: policies.map((each) => ({ ...each, policy: sent(each.policy) })), barred };
-    await apiRequest("POST", pathOf(who.id, "limits"), { body });
+    showWarnings((await apiRequest("POST", pathOf(who.id, "limits"), { body })).body);
     return true;
   };
   const edit = async (space) => {
     const others = who.limits.policies.filter((each) => each.space_id !== space.id);
     const known = who.limits.policies.find((each) => each.space_id === space.id);
-    const policy = await promptForPolicy(`${nameOf(who)} · ${space.name}`, known?.policy ?? space.policy);
+    const policy = await promptForPolicy(
+      `${nameOf(who)} · ${space.name}`,
+      known?.policy,
+      inheritedPolicy(space, who),
+    );
     if (policy === undefined) return;
     await set({ policies: policy ? [...others, { space_id: space.id, policy }] : others });
     await draw();
@@ -182,7 +187,10 @@ async function limits(who, draw) {
           { data: { space: each.id } },
           el("b", { text: each.name }),
           el("span", {
-            text: limitsText(who.limits.policies.find(({ space_id: id }) => id === each.id)?.policy),
+            text: limitsText(
+              who.limits.policies.find(({ space_id: id }) => id === each.id)?.policy,
+              inheritedPolicy(each, who),
+            ),
           }),
           button(t("edit"), () => edit(each), "quiet", { "aria-label": `${t("edit")}: ${each.name}` }),
         ),

@@ -3,6 +3,7 @@
 import { apiRequest } from "../../lib/api.js";
 import { el, find } from "../../lib/dom.js";
 import { toast } from "../../lib/ui.js";
+import { exemptNote } from "../passes/parts.js";
 import {
   button,
   change,
@@ -75,7 +76,7 @@ export default async function rules(body, held, redraw) {
   ]);
   const limits = limitFields(held.space.policy, { ofSpace: true });
   const checkIn = numberSetting("grace", checkInRule.grace_minutes, CHECK_IN);
-  const zones = zoneRules(held, groups.items);
+  const zones = zoneRules(held, groups.items, limits.requireOneSeat);
   const ofGroups = groupLimits(held, groups.items, limits.read);
   const parts = dayParts(held.space.day_parts);
   const read = () => ({
@@ -120,7 +121,17 @@ export default async function rules(body, held, redraw) {
   };
   const content = [
     el("p", { class: "note", text: t("rulesHint") }),
-    el("div", {}, limits.common, checkIn.node, limits.rare, zones.node, ofGroups.node, parts.node),
+    exemptNote(held.warnings),
+    el(
+      "div",
+      { on: { change: ofGroups.refresh } },
+      limits.common,
+      checkIn.node,
+      limits.rare,
+      zones.node,
+      ofGroups.node,
+      parts.node,
+    ),
   ];
   fill(body, settings(content, store));
 }

@@ -49,7 +49,7 @@ function row(name, isOn, detail, hint) {
 /** A setting that is on or off. */
 export function switchSetting(name, isOn, hint = "") {
   const { input, node } = row(name, isOn, null, hint);
-  return { name, node, read: () => input.checked };
+  return { name, node, input, read: () => input.checked };
 }
 
 /**

@@ -23,6 +23,7 @@ const TYPES = [
   "deskraft.space",
   "deskraft.waitlist",
   "deskraft.assignment",
+  "deskraft.passes",
 ];
 const DEBOUNCE_MS = 250; // changes of a space come in groups
 const JITTER_MS = 15_000; // when a slot begins, not all pages ask at the same moment
@@ -132,7 +133,7 @@ export class DayFeed {
       if (data.space_id === screen.space.id) this.reload(DEBOUNCE_MS, "space", () => this.loadSpace());
       return;
     }
-    if (isOwn) this.onOwnEvent(event);
+    if (isOwn || (data.unit && data.group_id)) this.onOwnEvent(event); // or the passes of a group
     const places = placesOf(event, me).filter((place) => place.space_id === screen.space.id);
     for (const place of places) this.put(place, place.state);
     if (places.length) screen.company?.read();

@@ -3,7 +3,7 @@
 import { clear, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
-import { labelOf } from "../../lib/spaces.js";
+import { labelOf, policyOf } from "../../lib/spaces.js";
 import { dayName, hoursName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { memberParts } from "./late.js";
@@ -17,10 +17,22 @@ export class Finder {
     this.screen = screen;
   }
 
-  /** The rows to choose from: no rooms. */
+  /** The rows to choose from: no rooms, and those in zones that cost a pass last. */
   get desks() {
     const { day, stage } = this.screen;
-    return stage.matching.filter((row) => !day.rows[row].seat.capacity);
+    const price = (row) => Number(this.costsExtra(day.rows[row].seat.id));
+    return stage.matching.filter((row) => !day.rows[row].seat.capacity).sort((a, b) => price(a) - price(b));
+  }
+
+  /** Whether a seat needs a pass only because of its zone. */
+  costsExtra(seatId) {
+    const { rowOf, rows, space } = this.screen.day;
+    const zone = rows[rowOf.get(seatId)]?.seat.zone;
+    return (
+      user()?.role !== "admin" &&
+      space.zone_rules.some((rule) => rule.passes_required && rule.zone === zone) &&
+      !policyOf(space, user())?.passes_required
+    );
   }
 
   /** Select the best free desk at the hours that are set; `near` a colleague, by username. */
@@ -72,7 +84,9 @@ export class Finder {
   /** The button for the usual desk. It comes with a day and stays, so that nothing shifts. */
   offerUsual() {
     const { day, feed, usual: node } = this.screen;
-    const usual = usualOf(feed.history, day);
+    const hasFreeDesk = day.rows.some(({ seat }) => !seat.capacity && !this.costsExtra(seat.id));
+    const cheapest = feed.history.filter(({ seat_id: id }) => !(hasFreeDesk && this.costsExtra(id)));
+    const usual = usualOf(cheapest, day);
     clear(node).hidden = !usual;
     if (!usual) return;
     const { booking, date } = usual;

@@ -1,6 +1,6 @@
 // The parts of the booking screen that only members need. They come with others.js, which keeps a first visit small.
 
-import { costLine } from "../passes/cost.js";
+import { costLine, passNote } from "../passes/cost.js";
 import { Company } from "./company.js";
 import { joinWaitlist, showMoving, showOwn, takeUsual } from "./own_booking.js";
 import { Preferences } from "./preferences.js";
@@ -22,6 +22,7 @@ export default {
   applyTyped,
   attach,
   joinWaitlist,
+  passNote,
   showResponse,
   showMoving,
   showOwn,

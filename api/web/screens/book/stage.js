@@ -223,8 +223,9 @@ export class Stage {
     this.view.select(cells, hours);
     setText(this.notice, this.noticeText());
     const desks = this.matching.filter((row) => day.rows[row].seat.kind !== "room");
-    const free = desks.filter((row) => day.isVacant(row, hours.first, hours.last)).length;
-    setText(this.count, desks.length ? translate("book.free-of", { free, count: desks.length }) : "");
+    const free = desks.filter((row) => day.isVacant(row, hours.first, hours.last));
+    const count = translate("book.free-of", { free: free.length, count: desks.length });
+    setText(this.count, desks.length ? count + (late.book?.passNote(day, free) ?? "") : "");
     if (this.map.hidden) return;
     const matching = new Set(this.matching);
     this.plan.draw(hours, cells?.row ?? null, (row) => matching.has(row));

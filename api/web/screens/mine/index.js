@@ -9,7 +9,7 @@
 import { onConnection } from "../../lib/api.js";
 import { placeholder, trouble } from "../../lib/components.js";
 import { clear, el, icon } from "../../lib/dom.js";
-import { followOwn, onReset } from "../../lib/event_stream.js";
+import { follow, followOwn, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { nameOf, user } from "../../lib/session.js";
@@ -59,12 +59,14 @@ function show(container) {
   });
   const week = el("a", { class: "button quiet", href: hash("mine/week"), text: translate("mine.week") });
   const whose = el("span", {});
+  const passes = passesLink();
+  passes.update();
   container.append(
     el(
       "header",
       { class: "view-head" },
       view.title,
-      el("div", { class: "acts" }, week, passesLink(), away, print, whose),
+      el("div", { class: "acts" }, week, passes.node, away, print, whose),
     ),
     view.body,
   );
@@ -87,6 +89,7 @@ function show(container) {
   }
   const stops = [
     followOwn(["deskraft.booking", "deskraft.waitlist", "deskraft.assignment", "deskraft.meeting"], soon),
+    follow(["deskraft.passes"], passes.update),
     onReset(soon),
     onConnection((connection) => {
       if (view.offline && connection === "live") soon();

@@ -8,7 +8,7 @@ import { user } from "../../lib/session.js";
 import { policyOf, spaceOf, spaces } from "../../lib/spaces.js";
 import { amountText } from "./parts.js";
 
-const requiresPasses = (space) =>
+export const requiresPasses = (space) =>
   [
     policyOf(space, user()),
     space.policy,
@@ -79,19 +79,26 @@ export function costLine(spaceId) {
   return { node, update: update };
 }
 
-/** A link to the user's passes, shown where some space requires them. */
+/** What to add to "21 of 38 desks free" if the user has no pass for some of these free rows. */
+export function passNote(day, rows) {
+  const number = rows.filter((row) => day.noPass.has(day.rows[row].seat.id)).length;
+  if (!number) return "";
+  return ` · ${translate(number === rows.length ? "passes.neededAll" : "passes.neededSome", { number })}`;
+}
+
+/** A link to the user's passes, shown to whoever has or needs some. `update()` looks again. */
 export function passesLink() {
-  const link = el("a", {
+  const node = el("a", {
     class: "button quiet",
     href: hash("mine/passes"),
     text: translate("passes.mine"),
     hidden: true,
   });
-  spaces().then(
-    (all) => {
-      link.hidden = !all.some(requiresPasses);
-    },
-    () => {}, // the screen says it when nothing can be read
-  );
-  return link;
+  const update = async () => {
+    node.hidden = !(
+      (await spaces()).some(requiresPasses) ||
+      (await apiRequest("GET", "/api/v1/me/passes?limit=1")).body.balances.length
+    );
+  };
+  return { node, update: () => update().catch(() => {}) }; // the screen says it when nothing can be read
 }

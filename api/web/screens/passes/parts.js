@@ -4,9 +4,10 @@ import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { nameOf } from "../../lib/session.js";
-import { spaceOf } from "../../lib/spaces.js";
+import { labelOf, spaceOf } from "../../lib/spaces.js";
+import { dataTable, tableRow } from "../../lib/table.js";
 import { dayName, durationName, localMoment } from "../../lib/time.js";
-import { busy } from "../../lib/ui.js";
+import { busy, toast } from "../../lib/ui.js";
 
 /** "3 desk days", "1 h 30 min of room time" */
 export const amountText = (amount, unit) =>
@@ -17,80 +18,114 @@ export const amountText = (amount, unit) =>
 export const holderText = ({ user, group }) =>
   group ? translate("passes.ofGroup", { name: group.name }) : user ? nameOf(user) : "";
 
-function expiryText({ lots, unit }) {
-  const dated = lots.filter((lot) => lot.expires_on);
-  if (!dated.length) return lots.length ? translate("passes.noExpiry") : "";
-  const until = (lot) => dayName(lot.expires_on);
-  if (lots.length === 1) return translate("passes.useBy", { date: until(lots[0]) });
-  return dated
-    .map((lot) => translate("passes.partBy", { amount: amountText(lot.amount, unit), date: until(lot) }))
+/** "until 31 March" for passes that pay for dates up to then; `expires_on` is the last day on which to book. */
+const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
+  [
+    validUntil && translate("passes.validUntil", { date: dayName(validUntil) }),
+    expiresOn && translate("passes.bookBy", { date: dayName(expiresOn) }),
+  ]
+    .filter(Boolean)
+    .join(", ");
+
+function lotsText({ lots, unit }) {
+  const terms = (lot) => termsText(lot) || translate("passes.noExpiry");
+  return lots
+    .map((lot) => (lots.length > 1 ? `${amountText(lot.amount, unit)}: ${terms(lot)}` : terms(lot)))
     .join(" · ");
 }
 
-const item = (data, title, details, beside) =>
-  el(
-    "li",
-    { data },
-    el(
-      "div",
-      {},
-      el("strong", { text: title }),
-      el("span", { class: "quiet", text: details.filter(Boolean).join(" · ") }),
-    ),
-    beside,
-  );
+/** A row of `balanceTable`. `named`: say whose it is, also when it is no group's. */
+export function balanceRow(balance, named, ...actions) {
+  const amount = amountText(balance.balance, balance.unit);
+  const cells = named
+    ? [holderText(balance), amount, lotsText(balance)]
+    : [amount, [holderText({ ...balance, user: null }), lotsText(balance)].filter(Boolean).join(" · ")];
+  return tableRow([...cells, ...actions], { data: { balance: balance.unit } });
+}
 
-/** `named`: say whose it is, also when it is no group's. */
-export const balanceRow = (balance, named, ...beside) =>
-  item(
-    { balance: balance.unit },
-    amountText(balance.balance, balance.unit),
-    [(named || balance.group) && holderText(balance), expiryText(balance)],
-    beside,
-  );
-
-export function lineRow(line, named) {
-  const kind = `passes.kind.${line.kind}`;
-  const space = line.space_id && (spaceOf(line.space_id)?.name ?? line.space_id);
-  return item(
-    { line: line.kind },
+export const balanceTable = (rows, { named = false, actions = false } = {}) =>
+  dataTable(
+    translate("passes.balances"),
     [
-      knows(kind) ? translate(kind) : line.kind,
-      line.reason || [space, line.date && dayName(line.date)].filter(Boolean).join(", "),
-    ]
-      .filter(Boolean)
-      .join(": "),
-    [
-      localMoment(line.at),
-      named && line.user && nameOf(line.user),
-      line.group && holderText(line),
-      line.by && translate("passes.by", { name: nameOf(line.by) }),
+      ...(named ? [translate("passes.for")] : []),
+      translate("passes.balance"),
+      translate("passes.terms"),
+      ...(actions ? [""] : []),
     ],
-    el(
-      "div",
-      { class: "passes-amount" },
-      el("strong", { text: `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}` }),
-      el("span", {
-        class: "quiet",
-        text: translate("passes.left", { amount: amountText(line.balance, line.unit) }),
-      }),
-    ),
+    rows,
+  );
+
+/** "Refunded (closed or out of service): Headquarters, 1 December" */
+function lineTitle(line) {
+  const isMove = line.cause === "moved";
+  const [kind, cause] = [`passes.${isMove ? "moved" : "kind"}.${line.kind}`, `passes.cause.${line.cause}`];
+  const space = line.space_id && (spaceOf(line.space_id)?.name ?? line.space_id);
+  const subject = [space, line.date && dayName(line.date), line.reason].filter(Boolean).join(", ");
+  const title = (knows(kind) ? translate(kind) : line.kind) + (knows(cause) ? ` (${translate(cause)})` : "");
+  return subject ? `${title}: ${subject}` : title;
+}
+
+function lineRow(line, named) {
+  const details = [
+    named && line.user && nameOf(line.user),
+    line.group && holderText(line),
+    line.by && translate("passes.by", { name: nameOf(line.by) }),
+    line.kind === "granted" && termsText(line),
+  ];
+  return tableRow(
+    [
+      lineTitle(line),
+      `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}`,
+      translate("passes.left", { amount: amountText(line.balance, line.unit) }),
+      [localMoment(line.at), ...details].filter(Boolean).join(" · "),
+    ],
+    { data: { line: line.kind } },
   );
 }
 
-/** A card with the first `page` of `path`, and a button for the next. `rowsOf` draws a page. */
-export function pagedCard(title, path, page, rowsOf) {
-  const list = el("ul", { class: "passes-list", tabindex: -1 }, rowsOf(page));
-  let { next } = page;
+/** The ledger from its first `page` at `path`. `key` names the lines in a page. */
+export function ledgerSection(path, page, key, named) {
+  const rowsOf = (body) => body[key].map((line) => lineRow(line, named));
+  const headings = ["entry", "change", "balance", "details"].map((name) => translate(`passes.${name}`));
+  const title = translate("passes.ledger");
+  return pagedSection(title, dataTable(title, headings, rowsOf(page)), path, page.next, rowsOf);
+}
+
+/** A table under a title, with a button for the page `next` of `path`. `rowsOf` draws a page. */
+export function pagedSection(title, table, path, firstNext, rowsOf) {
+  let next = firstNext;
   const more = el("button", { type: "button", class: "quiet", text: translate("admin.more"), hidden: !next });
+  const section = el("section", { tabindex: -1 }, el("h2", { text: title }), table, more);
   more.addEventListener("click", () =>
     busy(more, async () => {
       const { body } = await apiRequest("GET", `${path}${path.includes("?") ? "&" : "?"}cursor=${next}`);
-      list.append(...rowsOf(body));
+      table.querySelector("tbody").append(...rowsOf(body));
       ({ next } = body);
       more.hidden = !next;
-      if (!next) list.focus({ preventScroll: true });
+      if (!next) section.focus({ preventScroll: true });
     }),
   );
-  return el("section", { class: "card" }, el("h2", { text: title }), list, more);
+  return section;
+}
+
+/** Whom or what the API's `warnings` with a code are about. */
+function subjectsOf(warnings, code) {
+  const subject = (warning) =>
+    holderText(warning) ||
+    warning.zone ||
+    (warning.seat_id ? labelOf(warning.space_id, warning.seat_id) : translate("passes.allMembers"));
+  return [...new Set(warnings.filter((warning) => warning.code === code).map(subject))].join(", ");
+}
+
+/** Who is exempt from passes, by the `warnings` of a space; null if nobody is. */
+export function exemptNote(warnings = [], spaceName = "") {
+  const names = subjectsOf(warnings, "books-without-passes");
+  const text = [spaceName, translate("passes.exempt", { names })].filter(Boolean).join(" · ");
+  return names ? el("p", { class: "warn", data: { exempt: "" }, text }) : null;
+}
+
+/** Say whom a change has left without passes to pay, by its response. */
+export function showWarnings(response) {
+  const names = subjectsOf(response?.warnings ?? [], "books-without-passes");
+  if (names) toast(translate("passes.exempt", { names }));
 }

@@ -1,17 +1,29 @@
 // Passes for staff: everybody's balances and the ledger, grants, corrections and the export.
 
 import { apiRequest } from "../../lib/api.js";
+import { pageHead } from "../../lib/components.js";
 import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { hash } from "../../lib/route.js";
+import { rowActions } from "../../lib/row_actions.js";
 import { user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { empty, toast } from "../../lib/ui.js";
 import { button, choice, field, fill, form, load, ValidationError } from "../admin/forms.js";
 import { personPicker } from "../desk/person_picker.js";
-import { amountText, balanceRow, holderText, lineRow, pagedCard } from "./parts.js";
+import { requiresPasses } from "./cost.js";
+import {
+  amountText,
+  balanceRow,
+  balanceTable,
+  exemptNote,
+  holderText,
+  ledgerSection,
+  pagedSection,
+} from "./parts.js";
 
 const ALL = "/api/v1/admin/passes";
 
@@ -38,8 +50,9 @@ async function knownGroups(balances) {
   return [...new Map(balances.filter((each) => each.group).map(({ group }) => [group.id, group])).values()];
 }
 
-async function grant(balances) {
-  const groups = await knownGroups(balances);
+/** Ask for a grant and make it; for `member`, if that is given. Resolves with its line in the ledger. */
+export async function grant(balances, member = /** @type {any} */ (null)) {
+  const groups = member ? [] : await knownGroups(balances);
   const holders = groups.map((group) => [group.id, holderText({ user: null, group })]);
   const holder = choice([["", translate("passes.person")], ...holders], "", { name: "holder" });
   const picker = personPicker({ guests: false });
@@ -52,37 +65,41 @@ async function grant(balances) {
     "day",
     { name: "unit" },
   );
-  const [amount, reason, expires] = [
+  const [amount, reason, validUntil] = [
     amountInput(),
     reasonInput(false),
-    el("input", { type: "date", name: "expires_on" }),
+    dateInput({ name: "valid_until" }),
   ];
   return form({
     title: translate("passes.grant"),
     send: translate("passes.grant"),
     content: [
       groups.length > 0 && field(translate("passes.for"), holder),
-      person,
+      !member && person,
       el(
         "div",
         { class: "passes-fields" },
         field(translate("passes.amount"), amount),
         field(translate("passes.what"), unit),
       ),
-      field(translate("passes.expires"), expires, translate("passes.expiresHint")),
+      field(translate("passes.expires"), validUntil, translate("passes.expiresHint")),
       field(translate("passes.note"), reason, translate("passes.reasonHint")),
     ],
     work: async () => {
-      const whose = holder.value ? { group_id: holder.value } : { user_id: await memberId(picker) };
+      const whose = holder.value
+        ? { group_id: holder.value }
+        : { user_id: member?.id ?? (await memberId(picker)) };
       const terms = { unit: unit.value, amount: amountOf(amount, unit.value), reason: reason.value };
       return (
-        await apiRequest("POST", ALL, { body: { ...whose, ...terms, expires_on: expires.value || null } })
+        await apiRequest("POST", ALL, {
+          body: { ...whose, ...terms, valid_until: validUntil.value || undefined },
+        })
       ).body;
     },
   });
 }
 
-function correct(balance) {
+export function correct(balance) {
   const { unit, group } = balance;
   const sign = choice(
     [
@@ -125,6 +142,17 @@ async function save(path, name, format, filter) {
   saveFile(body, format === "csv" ? "text/csv" : body.type, `${name}.${format}`);
 }
 
+/** For administrators: who books without passes, in each space that requires them. */
+async function exemptNotes(all) {
+  const paying = user()?.role === "admin" ? all.filter(requiresPasses) : [];
+  const note = async ({ id, name }) =>
+    exemptNote(
+      (await apiRequest("GET", `/api/v1/admin/spaces/${encodeURIComponent(id)}`)).body.warnings,
+      name,
+    );
+  return Promise.all(paying.map(note));
+}
+
 function show(container) {
   const body = el("div", { class: "passes", tabindex: -1 });
   /** @type {Record<string, string>} */
@@ -149,26 +177,23 @@ function show(container) {
     });
     if (found) await only({ user_id: found });
   };
-  const row = (each) => {
-    const label = `${translate("passes.correct")}: ${holderText(each)}`;
-    return balanceRow(
-      each,
-      true,
-      button(translate("passes.correct"), async () => changed(await correct(each)), "quiet", {
-        "aria-label": label,
-      }),
-    );
+  const row = (balance) => {
+    const act = async () => changed(await correct(balance));
+    const action = { name: "correct", text: translate("passes.correct"), kind: "quiet", primary: true, act };
+    return balanceRow(balance, true, rowActions(holderText(balance), [action]));
   };
+  const rowsOf = ({ items }) => items.map(row);
   const draw = () =>
     load(body, async () => {
       const paths = [ALL, `${ALL}/ledger`].map((path) => `${path}?${new URLSearchParams(filter)}`);
-      const [[{ body: held }, { body: ledger }]] = await Promise.all([
+      const [[{ body: held }, { body: ledger }], exempt] = await Promise.all([
         Promise.all(paths.map((path) => apiRequest("GET", path))),
-        spaces(),
+        spaces().then(exemptNotes),
       ]);
       balances = held.items;
       const setUp =
-        user()?.role === "admin" && el("a", { href: hash("admin/spaces"), text: translate("passes.setUp") });
+        user()?.role === "admin" &&
+        el("a", { class: "button", href: hash("admin/spaces"), text: translate("passes.setUp") });
       fill(
         body,
         filter.user_id &&
@@ -177,16 +202,21 @@ function show(container) {
             { class: "row" },
             button(translate("passes.everybody"), () => only({}), ""),
           ),
+        !filter.user_id && exempt,
         balances.length
-          ? pagedCard(translate("passes.balances"), paths[0], held, ({ items }) => items.map(row))
+          ? pagedSection(
+              translate("passes.balances"),
+              balanceTable(rowsOf(held), { named: true, actions: true }),
+              paths[0],
+              held.next,
+              rowsOf,
+            )
           : empty(
               translate(filter.user_id ? "passes.noneOfPerson" : "passes.noneYet"),
               (!filter.user_id && setUp) || null,
             ),
         ledger.items.length > 0 && [
-          pagedCard(translate("passes.ledger"), paths[1], ledger, ({ items }) =>
-            items.map((each) => lineRow(each, true)),
-          ),
+          ledgerSection(paths[1], ledger, "items", true),
           el(
             "div",
             { class: "row" },
@@ -206,16 +236,14 @@ function show(container) {
   const acts = [
     button(translate("passes.grant"), async () => changed(await grant(balances)), "main"),
     button(translate("passes.find"), find),
+    user()?.role === "admin" &&
+      el("a", {
+        class: "button quiet",
+        href: hash("admin/tables", { what: "passes" }),
+        text: translate("passes.import"),
+      }),
   ];
-  container.append(
-    el(
-      "header",
-      { class: "view-head" },
-      el("h1", { text: translate("passes.title") }),
-      el("div", { class: "acts" }, acts),
-    ),
-    body,
-  );
+  container.append(pageHead(translate("passes.title"), ...acts), body);
   draw();
 }
 
