@@ -1,13 +1,14 @@
 """Counting bookings and people: how many there were, who did not come, and how long before they booked.
 
-A booking counts on the local day on which it begins. One that was cancelled after it began counts for the time that it ran.
+A booking counts on the local day on which it begins; its minutes and its person count on each day that it touches. One that was cancelled
+after it began counts for the time that it ran. A seat's minute counts once: a walk-in does not get what the previous user had of the slot.
 What was given back unused is counted apart, and so is what was released because nobody had checked
 in: a no-show. What staff has not approved is not counted. Zones, groups and their members are those of today. People are counted once in each row,
 and a guest for each booking. An anonymised booking (retention period, erased account, forgotten guest) keeps its count and hours but names
 nobody, so its row has `people_incomplete`.
 
 A fixed desk is no booking. Its holder counts as present, in `people` and `minutes`, for the opening hours of each day that is neither given
-away nor out of service; those days are `fixed_days`. They have no lead time.
+away, out of service nor booked; those days are `fixed_days`. They have no lead time, and so a row of their own, FIXED.
 
 The work is done in slices between other tasks, a batch of `node.archive.columns` at a time.
 """
@@ -25,15 +26,17 @@ from itertools import compress
 from typing import Literal, NamedTuple
 from zoneinfo import ZoneInfo
 
-from msgspec.structs import replace
-
 from deskraft.node.archive.columns import BATCH_ROWS, NO_PERSON, Batch, batches_of, person_key
 from deskraft.node.archive.reader import SCANNED_A_TURN, ArchiveReader, scan
+from deskraft.node.seat_usage import read_usage, runs_of, sliced
+from deskraft.node.stays import Overlaps, Stay, cut_at, midnights
 from deskraft.statemachine.accounts.users.model import ERASED, GUEST
 from deskraft.statemachine.archive.rows import segment_of
 from deskraft.statemachine.archive.sweep import cutoff_cell
+from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.assignments.days import Period, day_at, reach_of
-from deskraft.statemachine.booking.assignments.model import Assignment
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.closing import day_start, open_cells, timetable_of
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -44,10 +47,11 @@ By = Literal["day", "seat", "zone", "group", "space", "lead"]
 # Hours before the start, and what booking less than that ahead is called.
 LEADS = ((1, "hour"), (24, "day"), (72, "three-days"), (168, "week"), (720, "month"))
 LATER = "later"
+FIXED = "fixed"
 
 
 class Span(NamedTuple):
-    """The range of a report: a space's bookings that begin in these cells."""
+    """The range of a report: these cells of a space, which are whole local days."""
 
     space: Space
     start_cell: int
@@ -166,21 +170,22 @@ class _Parts:
             for part, number in Counter(self._each(batch)).items():
                 part.others[batch.status] += number
 
-    def add_fixed_day(self, desk: Assignment, start_cell: int, cells: int) -> None:
-        """A holder's day, which begins at that cell."""
-        person = person_key(desk.user_id)
+    def add_stay(self, stay: Stay) -> _Part:
+        """Add its minutes, which may be negative, and its person."""
         match self._by:
             case "day":
-                part = self._of_start(self._zones[desk.space_id], start_cell)
+                part = self._of_start(self._zones[stay.space_id], stay.start_cell)
             case "group":
-                part = self._of_person(person)
+                part = self._of_person(stay.person)
             case "seat" | "zone":
-                part = self._of_seat(desk.space_id)(desk.seat_id)
-            case _:
-                part = self.by_keys[(desk.space_id,) if self._by == "space" else ()]
-        part.cells += cells
-        part.people.append(person)
-        part.others["fixed"] += 1
+                part = self._of_seat(stay.space_id)(stay.seat_id)
+            case "lead":
+                part = self.by_keys[(FIXED,)] if stay.lead is None else self._of_lead(stay.lead)
+            case "space":
+                part = self.by_keys[(stay.space_id,)]
+        part.cells += stay.cells
+        part.people.append(stay.person)
+        return part
 
     def _add_runs(self, batch: Batch) -> None:
         first, starts = 0, batch.starts
@@ -215,7 +220,7 @@ async def _groups_by_person(state: State) -> dict[int, tuple[str, ...]]:
 async def _batches(
     state: State, archive: ArchiveReader | None, spans: Sequence[Span]
 ) -> AsyncIterator[Batch]:
-    """The bookings of the spans, each of its kind of seat."""
+    """The bookings that may touch the spans, each of its kind of seat."""
     wants_rooms = {span.space.id: span.rooms for span in spans}
     async for batch in _all_batches(state, archive, spans):
         rooms = state.spaces.rooms.get(batch.space_id, ())
@@ -229,12 +234,20 @@ async def _batches(
 async def _all_batches(
     state: State, archive: ArchiveReader | None, spans: Sequence[Span]
 ) -> AsyncIterator[Batch]:
-    ranges = {span.space.id: (span.start_cell, span.end_cell) for span in spans}
+    ranges = {span.space.id: (span.start_cell - MAX_BOOKING_CELLS, span.end_cell) for span in spans}
     view = state.archive.view()  # what settles from now on is found by `scan`
+    # A pending change counts with its approved place, which may lie in another range than the wanted one.
+    changing = [
+        state.bookings.by_id[key] for places in state.requests.approved_by_user.values() for key in places
+    ]
+    approved = {booking.id: approved_booking(state, booking) or booking for booking in changing}
+    for batch in batches_of(
+        _with_person(booking) for booking in approved.values() if booking.space_id in ranges
+    ):
+        yield batch
     async for bookings in scan(state, archive, ranges, segment_of(view.rows)):
-        for batch in batches_of(
-            (each, each.id if each.user_id == GUEST else each.user_id) for each in bookings
-        ):
+        counted = (booking for booking in bookings if booking.id not in approved)
+        for batch in batches_of(map(_with_person, counted)):
             yield batch
     if archive is not None and segment_of(view.rows):
         async for batch in archive.batches(view, ranges):
@@ -242,40 +255,79 @@ async def _all_batches(
             await asyncio.sleep(0)
 
 
-async def _add_fixed_desks(state: State, span: Span, parts: _Parts) -> None:
+def _with_person(booking: Booking) -> tuple[Booking, str]:
+    return booking, booking.id if booking.user_id == GUEST else booking.user_id
+
+
+async def _add_fixed_desks(state: State, span: Span, taken: dict[str, int], parts: _Parts) -> None:
+    """`taken`: the cells of the span that bookings have, for each seat of its kind with a fixed desk."""
     space, store = span.space, state.assignments
-    desks = [each for each in store.of_space(space.id) if reach_of(each) > span.start_cell]
-    if span.rooms or not desks:
+    desks = [
+        desk
+        for desk in store.of_space(space.id)
+        if desk.seat_id in taken and reach_of(desk) > span.start_cell
+    ]
+    if not desks:
         return
     offsets, rules = store.zones[space.id].offsets, state.spaces.rules[space.id]
     timetable, months = timetable_of(space, rules, offsets), rules.keep_history_months
     forgotten_before = cutoff_cell(state.now_ms, months) if months else 0
     for day in range(day_at(offsets, span.start_cell), day_at(offsets, span.end_cell - 1) + 1):
-        start, end = day_start(offsets, day), day_start(offsets, day + 1)
-        if opened := open_cells(timetable, start, end):
-            period = Period(offsets, start, end)
-            for desk in desks:
-                bits = period.held_by(desk) & opened
-                if bits and (bits := bits & ~state.occupancy.out_cells(space.id, desk.seat_id, start, end)):
-                    shown = replace(desk, user_id=ERASED) if end < forgotten_before else desk
-                    parts.add_fixed_day(shown, start, bits.bit_count())
-            await asyncio.sleep(0)
+        start, end = max(day_start(offsets, day), span.start_cell), day_start(offsets, day + 1)
+        opened = open_cells(timetable, start, end)
+        opened &= opened >> opened.bit_count() % space.slot_cells  # whole slots
+        period = Period(offsets, start, end)
+        async for desk in sliced(desks if opened else ()):
+            if bits := period.held_by(desk) & opened:
+                bits &= ~state.occupancy.out_cells(space.id, desk.seat_id, start, end)
+                bits &= ~(taken[desk.seat_id] >> start - span.start_cell)
+            if bits:
+                person = person_key(ERASED if end < forgotten_before else desk.user_id)
+                stay = Stay(space.id, desk.seat_id, person, None, start, bits.bit_count())
+                parts.add_stay(stay).others["fixed"] += 1
+        await asyncio.sleep(0)
+
+
+async def _count(state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By) -> _Parts:
+    parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
+    overlaps, edges = {}, {}
+    for span in spans:
+        space_id, cells = span.space.id, (span.start_cell, span.end_cell)
+        seat_ids = [
+            seat_id
+            for seat_id in state.occupancy.seat_ids(space_id)
+            if state.spaces.is_room(space_id, seat_id) == span.rooms
+        ]
+        fixed = {seat_id for seat_id in seat_ids if state.assignments.of_seat(space_id, seat_id)}
+        _, used = await read_usage(state, archive, space_id, cells, booked_seats=(), used_seats=seat_ids)
+        shared = [seat_id for seat_id in seat_ids if used[seat_id] or seat_id in fixed]
+        booked, _ = await read_usage(state, archive, space_id, cells, booked_seats=shared, used_seats=())
+        taken = {seat_id: booked[seat_id] | used[seat_id] async for seat_id in sliced(fixed)}
+        await _add_fixed_desks(state, span, taken, parts)
+        overlaps[space_id] = Overlaps(
+            {
+                seat_id: list(runs_of(booked[seat_id] & used[seat_id], cells[0]))
+                async for seat_id in sliced(shared)
+            }
+        )
+        edges[space_id] = midnights(span.space.timezone, *cells) if by == "day" else list(cells)
+    async for batch in _batches(state, archive, spans):
+        overlaps[batch.space_id].note(batch)
+        within, stays = cut_at(batch, edges[batch.space_id])
+        parts.add(within)
+        for stay in stays:
+            parts.add_stay(stay)
+    for of_space in overlaps.values():
+        async for stay in sliced(of_space.corrections()):
+            parts.add_stay(stay)
+    return parts
 
 
 async def minutes_by_group(state: State, archive: ArchiveReader | None, span: Span) -> Counter[str]:
-    """The booked `minutes` of `figures_of` by group, without its medians and distinct people. "" is everybody who is in none."""
-    groups = await _groups_by_person(state)
-    cells_by_person = defaultdict[int, int](int)
-    async for batch in _batches(state, archive, [span]):
-        if batch.status == "confirmed":
-            for person, cells in zip(batch.people, batch.cells, strict=True):
-                cells_by_person[person] += cells
+    """The `minutes` of `figures_of` by group, without its medians and distinct people. "" is everybody who is in none."""
     minutes = Counter[str]()
-    for number, (person, cells) in enumerate(cells_by_person.items(), 1):
-        for group_id in groups.get(person) or ("",):
-            minutes[group_id] += cells * CELL_MINUTES
-        if number % SCANNED_A_TURN == 0:
-            await asyncio.sleep(0)
+    for group_ids, part in (await _count(state, archive, [span], "group")).by_keys.items():
+        minutes.update(dict.fromkeys(group_ids, part.cells * CELL_MINUTES))
     return minutes
 
 
@@ -283,11 +335,7 @@ async def figures_of(
     state: State, archive: ArchiveReader | None, spans: Sequence[Span], by: By
 ) -> tuple[Figures, dict[str, Figures]]:
     """All of it, and each row by its key. A booking of somebody in two groups is in both rows."""
-    parts = _Parts(state, spans, by, await _groups_by_person(state) if by == "group" else {})
-    async for batch in _batches(state, archive, spans):
-        parts.add(batch)
-    for span in spans:
-        await _add_fixed_desks(state, span, parts)
+    parts = await _count(state, archive, spans, by)
     total, rows, groups = _Sum(), {}, defaultdict[str, _Sum](_Sum)
     for keys, part in parts.by_keys.items():
         total.add(counted := await _Sum.of(part))

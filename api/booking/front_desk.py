@@ -20,13 +20,14 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.core.views.assignments import Presence, presences
+from deskraft.api.core.views.assignments import Presence, presences, without_ranges
 from deskraft.api.core.views.people import person_view
 from deskraft.api.core.views.serializers import is_seat_unavailable, status_at
 from deskraft.node.replica import Replica
 from deskraft.statemachine.archive.rows import was_used
 from deskraft.statemachine.booking.bookings.history import is_checked_in
 from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.usage import used_range
 from deskraft.statemachine.keys import day_name
 from deskraft.statemachine.limits import MAX_BOOKING_CELLS
 from deskraft.statemachine.record import CELLS_PER_DAY
@@ -108,12 +109,23 @@ async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]
         async for each in paced(found)
         if each.start_cell < end and first < each.end_cell
     ]
-    if space.id in state.assignments.by_space:
-        touching += [each async for seat_id in paced(seats) for each in presences(state, space, on, seat_id)]
     if archived is not None:
         ranges = {space.id: (first - MAX_BOOKING_CELLS, end)}
         async for some in replica.archive.beginning_in(archived, ranges, ends_after=first):
             touching += [each for each in some if was_used(each)]
+    if space.id in state.assignments.by_space:
+        used: dict[
+            str, list[tuple[int, int]]
+        ] = {}  # a booking that was kept has the desk instead of its holder
+        async for booking in paced(touching):
+            if booking.status != "requested":
+                cells = (
+                    used_range(booking) if booking.cancelled_at_ms else (booking.start_cell, booking.end_cell)
+                )
+                used.setdefault(booking.seat_id, []).append(cells)
+        async for seat_id in paced(seats):
+            for presence in presences(state, space, on, seat_id):
+                touching += without_ranges(presence, used.get(seat_id, ()))
     return sorted(
         touching, key=lambda each: (places[each.seat_id], each.start_cell, each.created_at_ms, each.id)
     )

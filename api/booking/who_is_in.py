@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from datetime import date
 
 from aiohttp import web
@@ -15,10 +16,13 @@ from deskraft.api.core.routing.endpoint import DATE
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.assignments import Presence, without_ranges
 from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.api.core.views.serializers import is_retired
 from deskraft.statemachine.accounts.choices.rules import is_shown
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.statemachine.state import State
 from deskraft.wire.bookings import WhoIsInView, WhoView
 
 ROUTES = Routes()
@@ -57,8 +61,16 @@ async def who_is_in(context: RequestContext, _: None) -> web.Response:
             or hidden.has_seat(space.id, booking.seat_id)
         ):
             continue
-        times = instant_of_cell(booking.start_cell, zone), instant_of_cell(booking.end_cell, zone)
-        items.append(
-            pre_encoded(WhoView(who.login, booking.seat_id, *times, display_name=who.display_name or None))
-        )
+        for stay in _in_service(state, booking):
+            times = instant_of_cell(stay.start_cell, zone), instant_of_cell(stay.end_cell, zone)
+            view = WhoView(who.login, stay.seat_id, *times, display_name=who.display_name or None)
+            items.append(pre_encoded(view))
     return json_response(WhoIsInView(space.id, on.isoformat(), space.timezone, items), context.index)
+
+
+def _in_service(state: State, booking: Booking) -> Sequence[Booking]:
+    """A holder is not in while the fixed desk is out of service. A booking that was kept stands."""
+    details = state.spaces.details_of(booking.space_id, booking.seat_id)
+    if not isinstance(booking, Presence) or details is None:
+        return [booking]
+    return without_ranges(booking, ((outage.start_cell, outage.end_cell) for outage in details.outages))

@@ -17,7 +17,7 @@ from deskraft.api.core.local_time import instant_of_cell, local_date, window_of,
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
-from deskraft.api.core.views.assignments import presences
+from deskraft.api.core.views.assignments import presences, without_ranges
 from deskraft.api.core.views.serializers import is_retired, seats_shown
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import closed_zones
@@ -111,8 +111,9 @@ def _seat_view(now: _Now, space: Space, seat: Seat, *, initials: bool) -> SeatNo
             for day in (today, today + timedelta(1))
             for each in presences(now.state, space, day, seat.id)
         ]
-        taken += [each for each in fixed if each.end_cell > now.cell]
-        taken.sort(key=lambda each: max(each.start_cell, now.cell))  # a booking that was kept comes first
+        kept = [(booking.start_cell, booking.end_cell) for booking in taken]
+        taken += [part for day in fixed for part in without_ranges(day, kept) if part.end_cell > now.cell]
+        taken.sort(key=lambda each: each.start_cell)
     current = taken.pop(0) if taken and taken[0].start_cell <= now.cell else None
     details = now.state.spaces.details_of(space.id, seat.id)
     outages = [each for each in details.outages if each.end_cell > now.cell] if details is not None else []

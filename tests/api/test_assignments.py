@@ -418,4 +418,4 @@ async def test_the_bookings_report_counts_the_holder_as_present(office: Office, 
     report = await office.read(path, await office.node.admin())
     total = [report["total"][name] for name in ("bookings", "fixed_days", "people", "minutes")]
     assert total == [1, 2, 2, await office.minutes()]
-    assert sum(row["fixed_days"] for row in report["rows"]) == (0 if by == "lead" else 2)
+    assert sum(row["fixed_days"] for row in report["rows"]) == 2

@@ -8,11 +8,11 @@ from types import SimpleNamespace
 import pytest
 
 from deskraft.api.booking import suggestions
-from deskraft.api.booking.reports import utilisation_tally
 from deskraft.api.booking.seat_order import SeatOrders
 from deskraft.api.core.transport.content import Content, JoinedContent, ResponseCache
 from deskraft.api.spaces.spaces import availability, reader_limits
 from deskraft.api.spaces.spaces.availability import BLOCK_SEATS, DayPage, DayPages
+from deskraft.node import seat_usage
 from tests.api.conftest import Node
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_groups import GROUPS, INITIAL_MEMBERS
@@ -155,9 +155,9 @@ async def test_a_report_gets_its_share_of_a_busy_node(monkeypatch, others_ms: in
         nonlocal now, pauses
         now, pauses = now + others_ms / 1000, pauses + 1
 
-    monkeypatch.setattr(utilisation_tally, "perf_counter", lambda: now)
-    monkeypatch.setattr(utilisation_tally, "asyncio", SimpleNamespace(sleep=others_run))
-    async for _ in utilisation_tally._sliced(range(2_000)):
+    monkeypatch.setattr(seat_usage, "perf_counter", lambda: now)
+    monkeypatch.setattr(seat_usage, "asyncio", SimpleNamespace(sleep=others_run))
+    async for _ in seat_usage.sliced(range(2_000)):
         now += 0.0001
     assert most_pauses / 3 < pauses <= most_pauses
 

@@ -124,7 +124,9 @@ async def test_an_administrator_requires_passes_and_imports_balances(node: Node,
 async def test_a_group_is_exempt_only_by_its_switch(node: Node, page) -> None:
     admin = await node.admin()
     await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
-    await good(await node.patch(HQ, {"group_policies": [{"group": "team", "policy": {"horizon_days": 60}}]}, admin))
+    await good(
+        await node.patch(HQ, {"group_policies": [{"group": "team", "policy": {"horizon_days": 60}}]}, admin)
+    )
     await show(page, "space?id=hq&tab=rules")
     save = page.get_by_role("button", name="Save", exact=True)
     await page.get_by_role("switch", name="Require a pass").check()

@@ -44,6 +44,7 @@ ROUTES = Routes()
 )
 async def booking_report(context: RequestContext, _: None) -> web.Response:
     """`cancelled` and `no_shows` are not part of `bookings`; one that was cancelled after it began is, with the time that it ran.
+    A booking counts on the day of its start, and its `minutes` and `people` on each day that it touches.
     `people` counts each user once and a guest per booking. `lead_hours` is
     the median. Zones and groups are today's. Anonymised bookings keep their counts and minutes, and set `people_incomplete`.
     """

@@ -6,7 +6,6 @@ by seat, zone, group or space, or by weekday and hour, which are the numbers beh
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import date, timedelta
 
 from aiohttp import web
@@ -65,9 +64,9 @@ def _parse_space(text: str) -> str:
     other_media_types=TABLE_TYPES,
 )
 async def occupancy(context: RequestContext, _: None) -> web.Response:
-    """`share` is booked time over open time, by today's hours and seats, so it can exceed 1. Hours are wall-clock hours. By `group`,
-    a user in two groups counts in both, and the empty key is all users without one. Seats are read one after another, so the
-    report is not a snapshot of one instant.
+    """`share` is booked time over open time. Open time follows today's hours and seats, and includes all booked time. Hours are wall-clock
+    hours. By `group`, a user in two groups counts in both, and the empty key is all users without one. Seats are read one after
+    another, so the report is not a snapshot of one instant.
     """
     query = context.query
     first, last = query["from"], query["to"]
@@ -93,13 +92,8 @@ async def occupancy(context: RequestContext, _: None) -> web.Response:
         ]
         total = _sum([tally.all for _, tally in tallies])
         if by == "group":
-            rows = await _group_rows(
-                state,
-                archive,
-                span_of(spaces[0], first, last, rooms=rooms),
-                total.open_minutes,
-                tallies[0][1].holders,
-            )
+            span = span_of(spaces[0], first, last, rooms=rooms)
+            rows = await _group_rows(state, archive, span, total.open_minutes)
         else:
             rows = _rows(state, tallies, first, by)
     one = spaces[0] if query.get("space_id") else None
@@ -130,12 +124,10 @@ def span_of(space: Space, first: date, last: date, *, rooms: bool = False) -> Sp
 
 
 async def _group_rows(
-    state: State, archive: ArchiveReader, span: Span, open_minutes: int, holders: Mapping[str, int]
+    state: State, archive: ArchiveReader, span: Span, open_minutes: int
 ) -> list[OccupancyRowView]:
     """Each group's share of the open time; "" is everybody else. Bitmaps hold no users, so bookings are counted."""
     minutes = await minutes_by_group(state, archive, span)
-    for user_id, fixed in holders.items():
-        minutes.update(dict.fromkeys(state.accounts.groups_of(user_id) or ("",), fixed))
     names = {group.id: group.name for group in state.accounts.groups.values()} | {"": ""}
     return [_row(key, name, Count(minutes[key], open_minutes)) for key, name in names.items()]
 

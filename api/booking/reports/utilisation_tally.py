@@ -1,44 +1,31 @@
 """Counting how seats are used: taken and open cells of a space's local days, by hour, day and seat.
 
-Read from the bitmaps of the state and the archive, so it counts bookings that were not cancelled or released, completed ones included,
+Read from the bitmaps of the state and the archive, so it counts approved bookings that were not cancelled or released, completed ones included,
 the time that cancelled ones ran, and the open time of fixed desks.
 A local day is cut into the hours that its wall clock shows: one that the clock skips is empty, one that it shows twice is as long as
 two. *Open* are the cells within the opening hours by the current rules, times the seats that are listed today, without those out of
-service. So taken may exceed open where hours or seats have been removed since.
+service. Time that was taken is open in any case, so a seat is never used for more than its open time.
 
-The work is done in slices between other requests; on a busy node they are longer, so that a report still ends in time. Each seat is read
+The work is done in slices between other requests. Each seat is read
 at one moment; seats that are read later may show later bookings. Days that are over do not change.
 """
 
 from __future__ import annotations
 
-import asyncio
-from collections import Counter
-from collections.abc import AsyncIterator, Iterable, Iterator
 from datetime import date, timedelta
 from functools import lru_cache
 from itertools import pairwise
-from time import perf_counter
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from deskraft.api.core.local_time import first_instant, window_of, zone_of
-from deskraft.node.archive.columns import used_key
 from deskraft.node.archive.reader import ArchiveReader
-from deskraft.statemachine.booking.bookings.model import Booking
-from deskraft.statemachine.booking.bookings.usage import used_range
-from deskraft.statemachine.keys import day_name, days_of
-from deskraft.statemachine.limits import MAX_BOOKING_CELLS
-from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS, CELLS_PER_DAY
+from deskraft.node.seat_usage import read_usage, sliced
+from deskraft.statemachine.record import CELL_MINUTES, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
-from deskraft.statemachine.store.occupancy import SeatDays
 
-SLICE_SECONDS = 0.0003  # a timer may wait for several
-MAX_SLICE_SECONDS = 0.01
 HOURS = 24
 MAX_REMEMBERED_DAYS = 2048
-
-T = TypeVar("T")
 
 
 class _Day(NamedTuple):
@@ -71,7 +58,6 @@ class Tally:
         self.all = Count()
         self.days = [Count() for _ in range(days)]
         self.seats: dict[str, Count] = {}
-        self.holders = Counter[str]()  # minutes of fixed desks, by user
         self.cells = [[Count() for _ in range(HOURS)] for _ in range(7)]  # by weekday, Monday first, and hour
 
 
@@ -104,17 +90,6 @@ class _Sums:
         return sum(digit.bit_count() << at for at, digit in enumerate(self._digits))
 
 
-async def _sliced(items: Iterable[T]) -> AsyncIterator[T]:
-    slice_ends = perf_counter() + SLICE_SECONDS
-    for item in items:
-        yield item
-        if (paused := perf_counter()) >= slice_ends:
-            await asyncio.sleep(0)
-            resumed = perf_counter()
-            # Half as long as the others took: a third of the node.
-            slice_ends = resumed + min(max((resumed - paused) / 2, SLICE_SECONDS), MAX_SLICE_SECONDS)
-
-
 async def tally_of(
     state: State,
     archive: ArchiveReader,
@@ -129,10 +104,10 @@ async def tally_of(
     tally = Tally(days)
     dates = [first + timedelta(days=number) for number in range(days)]
     rules = state.spaces.rules.get(space.id)
-    shapes = [_day(space.timezone, each) async for each in _sliced(dates)]
+    shapes = [_day(space.timezone, each) async for each in sliced(dates)]
     start, end = shapes[0].start_cell, shapes[-1].end_cell
     opened = 0
-    async for each, shape in _sliced(zip(dates, shapes, strict=True)):
+    async for each, shape in sliced(zip(dates, shapes, strict=True)):
         window = window_of(space, each, rules)
         opened |= ((1 << window.slot_count * space.slot_cells) - 1) << (
             max(window.start_cell, shape.start_cell) - start
@@ -140,39 +115,21 @@ async def tally_of(
     seat_ids = [
         each for each in state.occupancy.seat_ids(space.id) if state.spaces.is_room(space.id, each) == rooms
     ]
-    # The state first: what leaves it meanwhile is in the archive afterwards.
-    held = {
-        each: _bits(state.occupancy.seat(space.id, each) or {}, start, end)
-        async for each in _sliced(seat_ids)
-    }
-    async for booking in _sliced(_ended_early(state, space.id, start, end)):
-        low, high = used_range(booking)
-        if (low := max(low, start)) < (high := min(high, end)) and booking.seat_id in held:
-            held[booking.seat_id] |= ((1 << (high - low)) - 1) << (low - start)
-    archived = (
-        await archive.taken(state.archive.view(), space.id, [*seat_ids, *map(used_key, seat_ids)], start, end)
-        if start < state.archive.mark.used_until_cell
-        else {}
+    booked, used = await read_usage(
+        state, archive, space.id, (start, end), booked_seats=seat_ids, used_seats=seat_ids
     )
     listed = {seat.id for seat in space.seats}
     taken, free_to_take = _Sums([]), _Sums([])
-    async for seat_id in _sliced(seat_ids):
-        bits = held.pop(seat_id) | archived.pop(seat_id, 0)  # megabytes, freed slice by slice
-        bits |= archived.pop(used_key(seat_id), 0)
-        if fixed := state.assignments.held_cells(space.id, seat_id, start, end) & opened:
-            fixed &= ~state.occupancy.out_cells(space.id, seat_id, start, end) & ~bits
-            bits |= fixed
-            period = state.assignments.period(space.id, start, end)
-            for row in state.assignments.reaching(space.id, seat_id, start):
-                tally.holders[row.user_id] += (period.held_by(row) & fixed).bit_count() * CELL_MINUTES
-        open_bits = (
-            opened & ~state.occupancy.out_cells(space.id, seat_id, start, end) if seat_id in listed else 0
-        )
+    async for seat_id in sliced(seat_ids):
+        in_service = opened & ~state.occupancy.out_cells(space.id, seat_id, start, end)
+        fixed = state.assignments.held_cells(space.id, seat_id, start, end) & in_service
+        bits = booked.pop(seat_id) | used.pop(seat_id) | fixed  # megabytes, freed slice by slice
+        open_bits = in_service | bits if seat_id in listed else bits
         tally.seats.setdefault(seat_id, Count()).add(bits.bit_count(), open_bits.bit_count())
         taken.add(bits)
         free_to_take.add(open_bits)
     tally.all.add(taken.total(), free_to_take.total())
-    async for day, shape, count in _sliced(zip(dates, shapes, tally.days, strict=True)):
+    async for day, shape, count in sliced(zip(dates, shapes, tally.days, strict=True)):
         sums = [
             each.part(shape.start_cell - start, shape.end_cell - shape.start_cell)
             for each in (taken, free_to_take)
@@ -181,22 +138,3 @@ async def tally_of(
         for hour, cells in enumerate(shape.hours if hourly else ()):
             tally.cells[day.weekday()][hour].add(*(each.part(*cells).total() for each in sums))
     return tally
-
-
-def _ended_early(state: State, space_id: str, start_cell: int, end_cell: int) -> Iterator[Booking]:
-    """The state's bookings that were cancelled or released after their start, and may touch these cells. The state may change meanwhile."""
-    for day in days_of(start_cell - MAX_BOOKING_CELLS, end_cell):
-        ids = tuple(state.bookings.ended_early.get(day_name(space_id, day), ()))
-        yield from filter(None, map(state.bookings.by_id.get, ids))
-
-
-def _bits(days: SeatDays, start_cell: int, end_cell: int) -> int:
-    """As `cells_between`, in time that grows with the days and not with their square."""
-    first, last = start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY
-    size = CELLS_PER_DAY // 8
-    parts = [bytes(size)] * (last - first + 1)
-    for day in days.keys() & range(first, last + 1):
-        parts[day - first] = days[day].to_bytes(size, "little")
-    return int.from_bytes(b"".join(parts), "little") >> start_cell % CELLS_PER_DAY & (
-        (1 << (end_cell - start_cell)) - 1
-    )

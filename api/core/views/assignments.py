@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import date
 
+from msgspec.structs import replace
+
 from deskraft.api.core.local_time import window_of
 from deskraft.api.core.views.people import person_view
+from deskraft.node.seat_usage import range_bits, runs_of
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.archive.sweep import cutoff_cell
 from deskraft.statemachine.booking.assignments.days import within
@@ -78,6 +81,15 @@ def presences(state: State, space: Space, on: date, seat_id: str) -> list[Presen
         state.assignments.reaching(space.id, seat_id, (on.toordinal() - 1 - EPOCH_DAY) * CELLS_PER_DAY)
     )
     return presences_at(state, space, on, desks) if desks else []
+
+
+def without_ranges(presence: Presence, ranges: Iterable[tuple[int, int]]) -> list[Presence]:
+    """The parts of a holder's day that lie outside some half-open ranges of cells."""
+    day = presence.start_cell, presence.end_cell
+    bits = range_bits(*day, day)
+    for start, end in ranges:
+        bits &= ~range_bits(start, end, day)
+    return [replace(presence, start_cell=start, end_cell=end) for start, end in runs_of(bits, day[0])]
 
 
 def presences_at(state: State, space: Space, on: date, desks: Iterable[Assignment]) -> list[Presence]:

@@ -22,6 +22,7 @@ SHADES = " ░▒▓█"
 BY = ("day", "hour", "seat", "zone", "group", "space", "weekday-hour")
 BOOKINGS_BY = ("day", "seat", "zone", "group", "space", "lead")
 LEADS = {
+    "fixed": "fixed desks",
     "hour": "less than an hour", "day": "less than a day", "three-days": "less than 3 days", "week": "less than a week",
     "month": "less than 30 days", "later": "more",
 }  # fmt: skip

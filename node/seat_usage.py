@@ -1,0 +1,119 @@
+"""When seats are in use, as bitmaps from the state and the archive. Reports share this, so that they agree."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
+from time import perf_counter
+from typing import NamedTuple, TypeVar
+
+from deskraft.node.archive.columns import used_key
+from deskraft.node.archive.reader import ArchiveReader
+from deskraft.statemachine.booking.approval.held_places import approved_place
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.bookings.usage import used_range
+from deskraft.statemachine.keys import day_name, days_of
+from deskraft.statemachine.limits import MAX_BOOKING_CELLS
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.state import State
+from deskraft.statemachine.store.occupancy import SeatDays
+
+SLICE_SECONDS = 0.0003  # a timer may wait for several
+MAX_SLICE_SECONDS = 0.01
+
+T = TypeVar("T")
+
+
+class SeatUsage(NamedTuple):
+    """Bitmaps by seat id; bit 0 is the first cell that was asked for."""
+
+    booked: dict[str, int]  # by approved bookings that were not cancelled or released
+    used: dict[str, int]  # by bookings that ran before they were cancelled
+
+
+async def sliced(items: Iterable[T]) -> AsyncIterator[T]:
+    """The items, with pauses for other tasks. On a busy node the slices are longer, so that a report still ends in time."""
+    slice_ends = perf_counter() + SLICE_SECONDS
+    for item in items:
+        yield item
+        if (paused := perf_counter()) >= slice_ends:
+            await asyncio.sleep(0)
+            resumed = perf_counter()
+            # Half as long as the others took: a third of the node.
+            slice_ends = resumed + min(max((resumed - paused) / 2, SLICE_SECONDS), MAX_SLICE_SECONDS)
+
+
+async def read_usage(
+    state: State,
+    archive: ArchiveReader | None,
+    space_id: str,
+    cells: tuple[int, int],
+    *,
+    booked_seats: Sequence[str],
+    used_seats: Sequence[str],
+) -> SeatUsage:
+    """The two bitmaps of a half-open range of cells, each for some seats. Seats that are read later may show later bookings."""
+    start, end = cells
+    # The state first: what leaves it meanwhile is in the archive afterwards.
+    booked = {
+        seat_id: _bits(state.occupancy.seat(space_id, seat_id) or {}, start, end)
+        async for seat_id in sliced(booked_seats)
+    }
+    async for booking_id in sliced(list(state.requests.open) if booked else ()):
+        request = state.bookings.by_id.get(booking_id)
+        if request is not None and request.status == "requested" and request.space_id == space_id:
+            unapproved = range_bits(request.start_cell, request.end_cell, cells)
+            approved = approved_place(state, request)
+            if approved is not None and (approved.space_id, approved.seat_id) == (space_id, request.seat_id):
+                unapproved &= ~range_bits(approved.start_cell, approved.end_cell, cells)
+            if request.seat_id in booked:
+                booked[request.seat_id] &= ~unapproved
+    used = dict.fromkeys(used_seats, 0)
+    async for booking in sliced(_ended_early(state, space_id, start, end) if used else ()):
+        if booking.seat_id in used:
+            used[booking.seat_id] |= range_bits(*used_range(booking), cells)
+    if archive is not None and (booked or used) and start < state.archive.mark.used_until_cell:
+        archived = await archive.taken(
+            state.archive.view(), space_id, [*booked, *map(used_key, used)], start, end
+        )
+        async for seat_id in sliced(booked_seats):
+            booked[seat_id] |= archived.pop(seat_id)  # megabytes, freed slice by slice
+        async for seat_id in sliced(used_seats):
+            used[seat_id] |= archived.pop(used_key(seat_id))
+    return SeatUsage(booked, used)
+
+
+def range_bits(start_cell: int, end_cell: int, within: tuple[int, int]) -> int:
+    """A half-open range of cells as a bitmap of another range."""
+    low, high = max(start_cell, within[0]), min(end_cell, within[1])
+    return ((1 << high - low) - 1) << low - within[0] if low < high else 0
+
+
+def runs_of(bits: int, first_cell: int) -> Iterator[tuple[int, int]]:
+    """The half-open ranges of cells that are set in a bitmap, in order."""
+    while bits:
+        gap = (bits & -bits).bit_length() - 1
+        bits >>= gap
+        length = (~bits & bits + 1).bit_length() - 1
+        yield first_cell + gap, first_cell + gap + length
+        bits >>= length
+        first_cell += gap + length
+
+
+def _ended_early(state: State, space_id: str, start_cell: int, end_cell: int) -> Iterator[Booking]:
+    """The state's bookings that were cancelled or released after their start, and may touch these cells. The state may change meanwhile."""
+    for day in days_of(start_cell - MAX_BOOKING_CELLS, end_cell):
+        ids = tuple(state.bookings.ended_early.get(day_name(space_id, day), ()))
+        yield from filter(None, map(state.bookings.by_id.get, ids))
+
+
+def _bits(days: SeatDays, start_cell: int, end_cell: int) -> int:
+    """As `cells_between`, in time that grows with the days and not with their square."""
+    first, last = start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY
+    size = CELLS_PER_DAY // 8
+    parts = [bytes(size)] * (last - first + 1)
+    for day in days.keys() & range(first, last + 1):
+        parts[day - first] = days[day].to_bytes(size, "little")
+    return int.from_bytes(b"".join(parts), "little") >> start_cell % CELLS_PER_DAY & (
+        (1 << (end_cell - start_cell)) - 1
+    )
