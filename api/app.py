@@ -55,6 +55,7 @@ from deskraft.api.booking import (
 from deskraft.api.booking.bookings import routes as bookings
 from deskraft.api.booking.bookings import short_routes
 from deskraft.api.booking.passes import imports as pass_imports
+from deskraft.api.booking.passes import refund_preview
 from deskraft.api.booking.passes import routes as passes
 from deskraft.api.booking.reports import booking_report, utilisation
 from deskraft.api.booking.rooms import routes as rooms
@@ -147,6 +148,7 @@ API_ROUTES = (
     *groups.ROUTES,
     *passes.ROUTES,
     *pass_imports.ROUTES,
+    *refund_preview.ROUTES,
     *registration.ROUTES,
     *security_log.ROUTES,
     *all_sessions.ROUTES,

@@ -15,7 +15,15 @@ from urllib.parse import quote
 from deskraft.client._blocking import Blocking, call
 from deskraft.client.admin.table_files import READING_SECONDS, ReadOptions, table_body
 from deskraft.client.models import Imported
-from deskraft.wire.passes import BalancesView, CostView, LedgerLineView, LedgerView, PassesView, PassUnit
+from deskraft.wire.passes import (
+    BalancesView,
+    CostView,
+    LedgerLineView,
+    LedgerView,
+    PassesView,
+    PassUnit,
+    RefundView,
+)
 
 if TYPE_CHECKING:
     from deskraft.client._session import BaseClient
@@ -56,6 +64,11 @@ class Passes:
         )
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/cost"
         return await self._client.send("GET", path, None, CostView, query=query)
+
+    async def refund(self, booking_id: str) -> RefundView:
+        """What cancelling or ending a booking would refund now. It changes nothing."""
+        path = f"/api/v1/bookings/{quote(booking_id, safe='')}/refund"
+        return await self._client.send("GET", path, None, RefundView)
 
     async def grant(
         self,
@@ -160,6 +173,7 @@ class BlockingPasses(Blocking):
 
     mine = call(Passes.mine)
     cost = call(Passes.cost)
+    refund = call(Passes.refund)
     grant = call(Passes.grant)
     correct = call(Passes.correct)
     balances = call(Passes.balances)

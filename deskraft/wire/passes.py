@@ -97,3 +97,12 @@ class CostView(Struct, frozen=True):
         Amount, Meta(description="Before the booking, with the passes of the person's groups.")
     ]
     affordable: bool
+
+
+class RefundView(Struct, frozen=True):
+    """What a booking has paid, and what would come back now. A desk day stays spent while another booking on that date needs it."""
+
+    unit: Annotated[KnownUnit | None, Meta(description="Null: it has paid nothing.")]
+    paid: Amount
+    if_cancelled: Annotated[Amount | None, Meta(description="Null: the cutoff forbids cancelling.")]
+    if_ended: Annotated[Amount | None, Meta(description="Null: it has not begun.")]

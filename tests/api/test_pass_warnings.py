@@ -137,3 +137,26 @@ async def test_members_hear_of_a_grant_to_their_group(office: Office) -> None:
     await office.grant(3, group_id="team")
     for token, count in ((office.alice, 1), (await office.node.user("carol"), 0)):
         assert len((await office.get("/api/v1/events?after=0&type=deskraft.passes", token))["items"]) == count
+
+
+@pytest.mark.parametrize(
+    ("cutoff", "hour", "action", "refunded"),
+    [
+        (0, 9, "cancel", 4),
+        (0, 10, "cancel", 3),
+        (0, 10, "end", 3),
+        (60, 10, "end", 2),
+        (60, 9, "cancel", None),
+    ],
+)
+async def test_the_preview_of_a_refund_comes_true(office: Office, cutoff, hour, action, refunded) -> None:
+    await revise(office, "/seats/A1", kind="room", capacity=4)
+    await office.set(room_policy={"cancel_cutoff_minutes": cutoff})
+    await office.grant(4, unit="room_hour")
+    booking = await office.book(2, slots=4)
+    await office.go_to(2, hour, 30)
+    await expect_problem(await office.node.get(f"{booking}/refund", office.bob), 404, "booking-not-found")
+    preview = await office.get(f"{booking}/refund")
+    assert (preview["paid"], preview["if_ended" if action == "end" else "if_cancelled"]) == (4, refunded)
+    response = await office.node.post(f"{booking}/{action}", {}, office.alice)
+    assert (response.ok, await office.left()) == (refunded is not None, refunded or 0)

@@ -172,3 +172,16 @@ async def test_a_grant_to_her_group_reaches_the_open_screen(node: Node, open_pag
     await good(await node.patch(HQ, {"policy": {"passes_required": False}}, admin))
     await page.evaluate("location.hash = '#/mine'")
     await expect(page.get_by_role("link", name="My passes")).to_be_visible()
+
+
+async def test_cancelling_says_what_is_refunded(node: Node, open_page: OpenPage) -> None:
+    alice = await require_passes(node, 1)
+    await booked(node, alice, "A1", MONDAY, 10)
+    await booked(node, alice, "A1", MONDAY, 15)
+    page = await own_screen(node, open_page, "mine", language="en")
+    await page.locator("[data-act=cancel]").first.click()
+    await expect(page.locator("dialog[open]")).to_contain_text("No refund")  # the other booking needs the day
+    await page.locator("dialog[open] button.danger").click()
+    await expect(page.locator("[data-act=cancel]")).to_have_count(1)
+    await page.locator("[data-act=cancel]").click()
+    await expect(page.locator("#toasts")).to_contain_text("Refund: 1 desk day.")

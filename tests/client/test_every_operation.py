@@ -149,6 +149,7 @@ METHODS = {
     "POST /api/v1/admin/users/{user_id}/demote": how("people.demote", "u1", command="user demote"),
     "POST /api/v1/admin/users/{user_id}/staff": how("people.set_staff", "u1", ["hq"], command="user staff"),
     "GET /api/v1/me/passes": how("passes.mine", command="passes show"),
+    "GET /api/v1/bookings/{booking_id}/refund": how("passes.refund", "b1", command="passes refund"),
     "GET /api/v1/spaces/{space_id}/cost": how("passes.cost", "hq", "A1", STARTS, command="passes cost"),
     "POST /api/v1/admin/passes": how("passes.grant", 1, command="passes grant"),
     "POST /api/v1/admin/passes/corrections": how("passes.correct", -1, command="passes correct"),

@@ -6,6 +6,7 @@ import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { clock } from "../../lib/time.js";
 import { busy, refusalText, toast } from "../../lib/ui.js";
+import { confirmRefund } from "../passes/refund.js";
 import { only, wish } from "./requests.js";
 
 /** POST an action to a booking, a series or a waitlist entry; resolves with the answer. */
@@ -45,11 +46,13 @@ export function showOwn(screen, booking, row) {
 }
 
 export async function cancel(screen, booking, offerUndo) {
+  const refund = offerUndo ? await confirmRefund(booking) : "";
+  if (refund === null) return;
   screen.selection.release();
   const was = await post("bookings", booking.id, "cancel");
   screen.feed.remove(was);
   const undo = offerUndo ? () => screen.actions.take(was) : null;
-  toast(translate("book.cancelled", { what: screen.what(was) }), { undo });
+  toast([translate("book.cancelled", { what: screen.what(was) }), refund].filter(Boolean).join(" · "), { undo });
 }
 
 function startMove({ actions, bar, day, selection, stage }, booking) {

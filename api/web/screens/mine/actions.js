@@ -7,6 +7,7 @@ import { apiLanguage, translate } from "../../lib/i18n.js";
 import { placeName } from "../../lib/spaces.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { busy, problemText, toast } from "../../lib/ui.js";
+import { confirmRefund } from "../passes/refund.js";
 import { inviteeOf, roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopesOf, seriesPath } from "../rooms/scope.js";
 import { slotsOf } from "./labels.js";
@@ -96,10 +97,12 @@ export function promptForScope(title, booking, scopes) {
 
 function cancelOne(view, booking, button) {
   return act(view, button, async () => {
+    const refund = await confirmRefund(booking);
+    if (refund === null) return;
     const { body } = await apiRequest("POST", path(booking, "cancel"), { body: {} });
     const slots = slotsOf(body);
     const again = slots && Date.parse(body.starts_at) > Date.now(); // what has begun cannot be booked
-    toast(translate("mine.cancelled", { what: placeName(body) }), {
+    toast(`${translate("mine.cancelled", { what: placeName(body) })} ${refund}`.trim(), {
       actions: again ? [{ text: translate("mine.takeBack"), act: () => takeAgain(view, body, slots) }] : [],
     });
   });

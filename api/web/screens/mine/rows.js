@@ -136,7 +136,7 @@ function actions(view, booking) {
       hasSlotsLeft(booking) &&
       named("leaveEarly", "", (button) => leaveEarly(view, booking, button)),
     // Somebody who has come leaves early instead, unless only the running slot is left.
-    !(isRunning && isHere(view, booking) && hasSlotsLeft(booking)) &&
+    !(isRunning && isHere(view, booking) && hasSlotsLeft(booking) && !booking.seat_unavailable) &&
       named("cancel", "danger", (button) => cancelBooking(view, booking, button)),
     note,
     toCalendar(booking, placeName(booking)),

@@ -10,6 +10,7 @@ import { busy, toast } from "../../lib/ui.js";
 import { form } from "../admin/forms.js";
 import { opensThrough } from "../book/day.js";
 import { statesFor } from "../book/moving.js";
+import { leavingRefund } from "../passes/refund.js";
 import { act, path } from "./actions.js";
 import { zoneOf } from "./labels.js";
 
@@ -30,7 +31,8 @@ export const hasSlotsLeft = (booking) => runningSlotEnd(booking) < Date.parse(bo
 export async function leaveEarly(view, booking, button) {
   const time = clock(localText(runningSlotEnd(booking), zoneOf(booking)));
   const confirm = translate("mine.leaveEarly");
-  const text = translate("mine.leaveEarlySure", { seat: booking.seat_label, time });
+  const refund = await leavingRefund(booking);
+  const text = `${translate("mine.leaveEarlySure", { seat: booking.seat_label, time })} ${refund}`.trim();
   if (!(await confirmDialog(text, { title: translate("mine.leaveEarlyTitle"), confirm }))) return;
   await act(view, button, async () => {
     const { body } = await apiRequest("POST", path(booking, "end"), { body: {} });

@@ -88,6 +88,26 @@ def cost(space_id: str, seat: str, date: str, time: str, slots: int) -> None:
     context.show(found, text)
 
 
+@passes.command()
+@click.argument("booking_id", metavar="BOOKING", type=completion.BOOKING)
+@context.everywhere
+def refund(booking_id: str) -> None:
+    """Show what cancelling or ending BOOKING would refund.
+
+    \b
+    Example:
+      deskraft passes refund 3b4c5d
+    """
+    preview = context.run(lambda client: client.passes.refund(booking_id), hints.advise)
+    lines = ["It has paid nothing."]
+    if preview.unit is not None:
+        lines = [f"It has paid {_amount(preview.paid, preview.unit)}."]
+        for action, amount in (("Cancelling", preview.if_cancelled), ("Ending", preview.if_ended)):
+            if amount is not None:
+                lines.append(f"{action} it now refunds {_amount(amount, preview.unit)}.")
+    context.show(preview, *lines, hint="It is too late to cancel it." if preview.if_cancelled is None else "")
+
+
 def _adjustment(name: str, explanation: str) -> None:
     @click.argument("amount", type=float)
     @_user

@@ -1,0 +1,79 @@
+"""What giving a booking back would refund, so that its user knows before deciding."""
+
+from __future__ import annotations
+
+from aiohttp import web
+from msgspec.structs import replace
+
+from deskraft.api.auth.handlers import path_id
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.auth.rights import acts_as_staff, acts_for
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.responses import json_response
+from deskraft.statemachine.booking import cutoff, lost_time
+from deskraft.statemachine.booking.bookings.cancellation import booking_for
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.passes import bills
+from deskraft.statemachine.booking.passes.model import CHARGING_VERSION, Unit, in_units
+from deskraft.statemachine.booking.passes.settlement import settle
+from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.state import State
+from deskraft.wire.passes import RefundView
+
+ROUTES = Routes()
+
+
+@ROUTES.get(
+    "/api/v1/bookings/{booking_id}/refund",
+    "What cancelling or ending a booking would refund",
+    {200: RefundView},
+    problems=("booking-not-found",),
+)
+async def preview_refund(context: RequestContext, _: None) -> web.Response:
+    """For a booking that is not over. Passes that would expire as they come back do not count."""
+    identity = context.identity()
+    state = await context.read_state()
+    actor = context.user_of(state, identity)
+    reading = ApplyContext(0, context.services.replica.now_ms())
+    booking = booking_for(state, actor.id, path_id(context, "booking_id", "booking-not-found"))
+    if (
+        booking is None
+        or booking.status not in LIVE
+        or booking.end_cell * CELL_MS <= reading.now_ms
+        or not (acts_for(state, actor, booking.user_id) or acts_as_staff(state, actor, booking.space_id))
+    ):
+        raise ApiError("booking-not-found")
+    if state.version < CHARGING_VERSION:
+        raise ApiError("not-yet")
+    return json_response(_refund_view(state, reading, actor.id, booking), context.index)
+
+
+def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Booking) -> RefundView:
+    payments = bills.payment_of(state, booking).paid
+    unit: Unit = payments[0].key.unit if payments else "day"
+
+    def refund(bill: bills.Bill) -> int | float:
+        trial = Transaction(state, reading)
+
+        def balance() -> int:
+            accounts = map(trial.account, {paid.key for paid in payments if paid.key.unit == unit})
+            return sum(account.balance for account in accounts if account is not None)
+
+        before = balance()
+        settle(trial, *bill)
+        return in_units(unit, balance() - before)
+
+    if_cancelled = if_ended = None
+    if cutoff.check_cancel_policy(state, reading, actor_id, booking) is None:
+        cancelled = replace(booking, status="cancelled", cancelled_at_ms=reading.now_ms)
+        if_cancelled = refund(bills.after_end(state, reading, booking, cancelled, actor_id, revoked=False))
+    if booking.start_cell * CELL_MS <= reading.now_ms:
+        end_cell = lost_time.slot_end(state, booking, max(reading.now_ms, booking.start_cell * CELL_MS + 1))
+        if_ended = 0
+        if end_cell < booking.end_cell:
+            if_ended = refund(bills.after_change(state, reading, actor_id, booking, end_cell, waits=False))
+    total = sum(paid.lot.amount for paid in payments if paid.key.unit == unit)
+    return RefundView(unit if payments else None, in_units(unit, total), if_cancelled, if_ended)
