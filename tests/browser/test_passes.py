@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from playwright.async_api import expect
 
 from tests.api.conftest import Node
@@ -148,7 +150,7 @@ async def test_making_a_room_first_lists_the_fixed_desk_that_ends(node: Node, pa
     fixed = {"seat_id": "A1", "user_id": await id_of(node, await node.user()), "from": TUESDAY}
     await called(node, await node.admin(), "/api/v1/spaces/hq/assignments", fixed)
     await show(page, "space?id=hq&tab=seats")
-    await page.get_by_role("button", name="Edit: A1").click()
+    await page.get_by_role("button", name=re.compile("^Edit: .*A1")).click()
     await page.locator("dialog [name=kind]").select_option("room")
     await page.locator("dialog [name=capacity]").fill("4")
     await page.locator("dialog").get_by_role("button", name="Save").click()
