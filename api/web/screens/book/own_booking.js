@@ -52,7 +52,9 @@ export async function cancel(screen, booking, offerUndo) {
   const was = await post("bookings", booking.id, "cancel");
   screen.feed.remove(was);
   const undo = offerUndo ? () => screen.actions.take(was) : null;
-  toast([translate("book.cancelled", { what: screen.what(was) }), refund].filter(Boolean).join(" · "), { undo });
+  toast([translate("book.cancelled", { what: screen.what(was) }), refund].filter(Boolean).join(" · "), {
+    undo,
+  });
 }
 
 function startMove({ actions, bar, day, selection, stage }, booking) {

@@ -37,6 +37,10 @@ export async function confirmRefund(booking) {
   if (!preview || preview.if_cancelled === null) return ""; // the cluster says why it is too late
   const text = refundText(preview.if_cancelled, preview);
   if (preview.if_cancelled >= preview.paid) return text;
-  const options = { danger: true, confirm: translate("book.cancel"), refuse: translate("passes.refund.keep") };
+  const options = {
+    danger: true,
+    confirm: translate("book.cancel"),
+    refuse: translate("passes.refund.keep"),
+  };
   return (await confirmDialog(`${placeName(booking)}. ${text}`, options)) ? text : null;
 }
