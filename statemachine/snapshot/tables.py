@@ -436,10 +436,10 @@ def _load_picture(tables: Tables, picture: FloorPicture) -> None:
 
 @_table(
     "feed",
-    FeedRow,
+    FeedRow,  # type: ignore[arg-type]  # a tuple is no class
     lambda tables, _: paged(tables.feed.view()),
     PersonalData("recent events; that of the erasure names the id", Erasure.KEEPS_ID, DERIVED),
-)  # type: ignore[arg-type]  # a tuple is no class
+)
 def _load_event(tables: Tables, row: FeedRow) -> None:
     """With the booking of the tables in it, as outcomes have it."""
     index, position, event = row

@@ -3,6 +3,7 @@
 import asyncio
 import importlib
 import json
+import pickle
 import pkgutil
 import warnings
 from datetime import UTC, datetime
@@ -96,6 +97,7 @@ async def test_the_former_package_returns_lists(node, url, monkeypatch):
             assert isinstance(space, answers.Space) and isinstance(seat, answers.Seat)
         assert (webhook.types, webhook.space_ids) == ([], ["hq"])
     assert rotated.space_ids == ["hq"] and isinstance(rotated, webhooks.Webhook)
+    assert pickle.loads(pickle.dumps(results)) == results
     assert answers.Seat("A1", "A1").attributes == []
     async with AsyncClient(url) as client:
         assert (await client.space("hq")).seats[0].attributes == ("monitor",), "as since 0.2.0"

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import functools
 import inspect
+import types
 from collections.abc import Callable
 from typing import Any, TypeVar, cast, get_args, get_origin, get_type_hints
 
 import msgspec
-from msgspec import Struct, StructMeta
+from msgspec import Struct
 
 from deskraft.client.admin.admin_spaces import BlockingPremises, Premises
 from deskraft.client.admin.webhooks import BlockingWebhooks, Webhook, Webhooks
-from deskraft.client.models import Seat
+from deskraft.client.models import Seat, SpacePage
 
 T = TypeVar("T")
 
@@ -22,7 +23,8 @@ _CALL_GROUPS = (Premises, BlockingPremises, Webhooks, BlockingWebhooks)
 
 def with_lists(kind: type[T]) -> type[T]:
     """A subclass of a response type or a client, in whose fields and results these tuples are lists."""
-    return cast("type[T]", _record(kind) if issubclass(kind, Struct) else _calls(kind))
+    build: Callable[[Any], Any] = _record if issubclass(kind, Struct) else _calls
+    return cast("type[T]", build(kind))
 
 
 def _type(hint: Any) -> Any:
@@ -33,7 +35,7 @@ def _type(hint: Any) -> Any:
 
 
 @functools.cache
-def _record(kind: type[Struct]) -> type[Struct]:
+def _record(kind: type[Struct]) -> Any:
     listed = {name for base, names in _LIST_FIELDS.items() if issubclass(kind, base) for name in names}
     hints: dict[str, Any] = {}
     defaults: dict[str, Any] = {}
@@ -45,17 +47,24 @@ def _record(kind: type[Struct]) -> type[Struct]:
                 defaults[field.name] = [] if get_origin(hint) is list else field.default
     if not hints:
         return kind
-    namespace = {"__module__": __name__, "__doc__": kind.__doc__, "__annotations__": hints, **defaults}
-    parent = _record(kind.__mro__[1]) if listed and kind not in _LIST_FIELDS else None
-    return cast(
-        "type[Struct]",
-        StructMeta(kind.__name__, (kind, parent) if parent else (kind,), namespace, frozen=True),
+    parents = (_record(kind.__mro__[1]),) if listed and kind not in _LIST_FIELDS else ()
+    return _subclass((kind, *parents), {"__annotations__": hints, **defaults})
+
+
+def _subclass(bases: tuple[type, ...], members: dict[str, Any]) -> Any:
+    """Its unique name in this module lets `pickle` find it."""
+    kind = bases[0]
+    name = f"{kind.__module__.rpartition('.')[2]}_{kind.__name__}"
+    namespace = {"__module__": __name__, "__qualname__": name, "__doc__": kind.__doc__, **members}
+    subclass = globals()[name] = types.new_class(
+        kind.__name__, bases, exec_body=lambda body: body.update(namespace)
     )
+    return subclass
 
 
 @functools.cache
-def _calls(kind: type) -> type:
-    namespace: dict[str, Any] = {"__module__": __name__, "__doc__": kind.__doc__}
+def _calls(kind: type) -> Any:
+    members: dict[str, Any] = {}
     for name, member in inspect.getmembers(kind):
         function = member.fget if isinstance(member, property) else member
         if name.startswith("_") or not inspect.isfunction(function):
@@ -63,8 +72,8 @@ def _calls(kind: type) -> type:
         returned = get_type_hints(function).get("return")
         if (wanted := _type(returned)) != returned:
             method = _returning(function, wanted)
-            namespace[name] = property(method) if isinstance(member, property) else method
-    return type(kind.__name__, (kind,), namespace)
+            members[name] = property(method) if isinstance(member, property) else method
+    return _subclass((kind,), members)
 
 
 def _returning(function: Callable[..., Any], hint: Any) -> Callable[..., Any]:
@@ -78,7 +87,7 @@ def _returning(function: Callable[..., Any], hint: Any) -> Callable[..., Any]:
         asynchronous if inspect.iscoroutinefunction(function) else blocking
     )
     method.__signature__ = inspect.signature(function).replace(return_annotation=hint)
-    return method
+    return cast("Callable[..., Any]", method)
 
 
 def _converted(value: Any, hint: Any) -> Any:
@@ -86,3 +95,7 @@ def _converted(value: Any, hint: Any) -> Any:
         value.__class__ = hint  # each is made for one access of its property
         return value
     return msgspec.convert(value, hint, from_attributes=True)
+
+
+for _kind in (SpacePage, Premises, Webhooks):  # now, for `pickle`, which imports only this module
+    with_lists(_kind)

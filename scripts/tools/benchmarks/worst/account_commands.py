@@ -55,6 +55,9 @@ from deskraft.statemachine.accounts.users.model import (
     SetRole,
     SetStaff,
 )
+from deskraft.statemachine.booking.bookings import history
+from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
+from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
@@ -198,3 +201,15 @@ def _decide_applicant(office: Office) -> Command:
     for name in names:
         office.state.sso.add_applicant(sso.Applicant(name, replace(CLAIMS, subject=name), office.now_ms))
     return sso.AnswerApplicant(names[-1], approved=True, login="new", login_key="new", existing=False)
+
+
+@command(DeleteAccount, "of an author of many histories and grants")
+def _delete_author(office: Office) -> Command:
+    state, key = office.state, AccountKey(MEMBER, "", "day")
+    context = ApplyContext(state.index, office.now_ms)
+    for number in range(2 * limits.ERASED_AUTHOR_ROWS_PER_ENTRY):
+        booking = office.held_by_waiters[number % len(office.held_by_waiters)]
+        history.note(state, context, booking, booking, "moved", REGULAR, "A reason")
+        line = LedgerLine(state.passes.count + 1, office.now_ms, key, "granted", 1, 1, 0, by_user_id=REGULAR)
+        state.passes.add_line(line)
+    return DeleteAccount(REGULAR)

@@ -57,4 +57,13 @@ CHANGED_BETWEEN_RELEASES = (
     ),
 )
 
-PERMITTED = (*SECURITY_CORRECTIONS, *CHANGED_BETWEEN_RELEASES)
+CORRECTED_RESULTS = (
+    Permitted(
+        ("0.3.0",),
+        r"python deskraft\.wire\.\w+\.(SeatView\.attributes|Webhook(WithSecret)?View\.(types|space_ids)): may be list\[str\]",
+        "Only in the package `client`, which exists for programs of a7b097a and gave them tuples by mistake. "
+        "The recordings of 0.2.0 and a0419170 hold `deskraft` itself to tuples.",
+    ),
+)
+
+PERMITTED = (*SECURITY_CORRECTIONS, *CORRECTED_RESULTS, *CHANGED_BETWEEN_RELEASES)
