@@ -42,6 +42,7 @@ from deskraft.client.passes import Passes
 from deskraft.client.rooms import Rooms
 from deskraft.client.spaces import Browsing
 from deskraft.client.sso import SingleSignOn
+from deskraft.wire.accounts import InvitedAccountView
 
 __all__ = ["Client", "new_key"]
 
@@ -102,6 +103,17 @@ class Client(
         await proven(
             lambda it: self._done("/api/v1/auth/invitation", it, key or self.make_key(), signed=False), body
         )
+
+    async def check_invitation(self, code: str) -> InvitedAccountView:
+        """The account that a personal invitation opens; its `login` is None for one to register with. Raises Refused: "invitation-ended"."""
+        return await self._write(
+            "/api/v1/auth/invitation/check", {"code": code}, InvitedAccountView, key=None, signed=False
+        )
+
+    async def accept_invitation(self, code: str, password: str, *, key: str | None = None) -> User:
+        """Choose the first password of an imported account. Raises Refused: "invitation-ended", "weak-password"."""
+        body = {"code": code, "password": password}
+        return await self._write("/api/v1/auth/invitation/accept", body, User, key=key, signed=False)
 
     async def forgot_password(self, login: str, *, key: str | None = None) -> None:
         """Request a reset link by mail to the login's confirmed address. The response does not reveal whether one exists."""

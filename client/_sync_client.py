@@ -165,6 +165,8 @@ class Client(Blocking):
     decline_applicant = call(_async_client.Client.decline_applicant)
     auth_options = call(_async_client.Client.auth_options)
     ask_for_invitation = call(_async_client.Client.ask_for_invitation)
+    check_invitation = call(_async_client.Client.check_invitation)
+    accept_invitation = call(_async_client.Client.accept_invitation)
     forgot_password = call(_async_client.Client.forgot_password)
     reset_password = call(_async_client.Client.reset_password)
     login = call(_async_client.Client.login)

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 _USERS, _AUDIT = "/api/v1/admin/users", "/api/v1/admin/audit"
 _ME = "/api/v1/me"
 _INVITATIONS = "/api/v1/admin/invitations"
+_INVITED_AT_ONCE = 1000
 
 LogIn = accounts.SessionView
 Profile = accounts.ProfileView
@@ -36,6 +37,7 @@ Barred = accounts.BarredView
 AccessToken = accounts.AccessTokenView
 NewAccessToken = accounts.NewAccessTokenView
 Invitation = accounts.InvitationView
+PersonalInvitation = accounts.PersonalInvitationView
 Notifications = accounts.NotificationsView
 Favourite = bookings.FavouriteView
 Deputies = bookings.DeputiesView
@@ -208,9 +210,11 @@ class People:
         await self._client.send_no_content("DELETE", _ME, {"password": password}, key=key)
         self._client.forget_session()
 
-    async def users(self, *, search: str = "", role: str = "", blocked: str = "") -> AsyncIterator[Profile]:
-        """Users, in the order in which they registered; `role` is "user" or "admin", `blocked` "yes" or "no"."""
-        given = {"search": search, "role": role, "blocked": blocked, "limit": "200"}
+    async def users(
+        self, *, search: str = "", role: str = "", blocked: str = "", joined: str = ""
+    ) -> AsyncIterator[Profile]:
+        """Users, in the order in which they registered; `role` is "user" or "admin", `blocked` and `joined` "yes" or "no"."""
+        given = {"search": search, "role": role, "blocked": blocked, "joined": joined, "limit": "200"}
         query = {name: value for name, value in given.items() if value}
         while True:
             page = await self._client.send("GET", _USERS, None, accounts.ProfilesView, query=query)
@@ -329,6 +333,40 @@ class People:
             body["staff_of"] = list(staff_of)
         return await self._client.send("POST", _INVITATIONS, body, Invitation, key=key)
 
+    async def invite_people(
+        self,
+        user_ids: Sequence[str] | None = None,
+        *,
+        again: bool = False,
+        by_mail: bool = True,
+        language: str = "en",
+        expires_in_days: int = 14,
+    ) -> list[PersonalInvitation]:
+        """Invite people into their imported accounts: these, or everyone who has not joined and has no valid invitation.
+
+        `again` includes those who have one, which then ends. Pass on the `url` of each invitation that was not `mailed`.
+        Raises Refused: "user-not-found", "passwords-off", "too-many-invitations".
+        """
+        terms = {"by_mail": by_mail, "language": language, "expires_in_days": expires_in_days}
+        if user_ids is None and again:
+            waiting = [profile.id async for profile in self.users(joined="no")]
+        elif user_ids is not None:
+            waiting = list(user_ids)
+        else:
+            waiting = None
+        invitations: list[PersonalInvitation] = []
+        while waiting != []:
+            body = terms | {"user_ids": waiting and waiting[:_INVITED_AT_ONCE]}
+            page = await self._client.send(
+                "POST", f"{_INVITATIONS}/people", body, accounts.PersonalInvitationsView
+            )
+            invitations += page.items
+            if waiting is not None:
+                waiting = waiting[_INVITED_AT_ONCE:]
+            elif not page.remaining:
+                break
+        return invitations
+
     async def withdraw_invitation(self, invitation_id: str, *, key: str | None = None) -> None:
         """Withdraw an invitation. Raises Refused: "invitation-not-found"."""
         await self._client.send_no_content(
@@ -399,6 +437,7 @@ class BlockingPeople(Blocking):
     reset_password = call(People.reset_password)
     invitations = call(People.invitations)
     invite = call(People.invite)
+    invite_people = call(People.invite_people)
     withdraw_invitation = call(People.withdraw_invitation)
     audit_page = call(People.audit_page)
     export_audit = items(People.export_audit)

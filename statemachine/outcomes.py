@@ -126,6 +126,7 @@ Code = Literal[
     "too-many-from-network",  # codes that one network asked for in a day
     "too-many-registrations",
     "address-declined",  # its owner opted out of codes
+    "email-taken",  # an import gives an address that another account has
     "address-changed",  # the address is not the one that the code was mailed to
     "duplicate-id",  # an identifier made outside exists already
     # Spaces and seats (spaces.py).

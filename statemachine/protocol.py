@@ -30,6 +30,7 @@ from deskraft.statemachine.accounts.password_recovery.model import (
     PasswordRecoveryCommand,
     PasswordRecoveryEvent,
 )
+from deskraft.statemachine.accounts.personal_invitations.model import PersonalInvitationCommand
 from deskraft.statemachine.accounts.registration.model import RegistrationCommand, RegistrationEvent
 from deskraft.statemachine.accounts.security_log.model import Origin, SecurityLogCommand, SecurityLogEvent
 from deskraft.statemachine.accounts.service_accounts.model import ServiceAccountCommand
@@ -85,6 +86,7 @@ Command = (
     | LoginThrottleCommand
     | PasswordRecoveryCommand
     | RegistrationCommand
+    | PersonalInvitationCommand
     | SecurityLogCommand
     | ServiceAccountCommand
     | SessionCommand

@@ -23,6 +23,11 @@ class Queries(Tables):
         user_id = self.accounts.users_by_login.get(login_key)
         return None if user_id is None else self.accounts.users[user_id]
 
+    def user_by_address(self, address: str) -> User | None:
+        """The user who has confirmed this address, or was imported with it. Of several, the oldest account."""
+        owners = map(self.accounts.users.__getitem__, self.notifications.by_address.get(address.lower(), ()))
+        return min(owners, key=lambda user: (user.created_at_ms, user.id), default=None)
+
     def session(self, session_id: str, now_ms: int) -> Session | None:
         """A log-in or a token that is alive at `now_ms`."""
         session = self.accounts.session(session_id)

@@ -11,7 +11,7 @@ from aiohttp import web
 from msgspec import Meta
 
 from deskraft.api.accounts.sessions.routes import names_here
-from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, canonical_login
+from deskraft.api.auth.login_names import MAX_RAW_CHARACTERS, login_key_of
 from deskraft.api.auth.password_hashing import source_of
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
@@ -26,7 +26,7 @@ from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK
 
 
 class AskResetBody(Body, frozen=True):
-    """The login whose password was forgotten."""
+    """The login, or confirmed email address, whose password was forgotten."""
 
     login: Annotated[str, Meta(max_length=MAX_RAW_CHARACTERS)]
 
@@ -52,12 +52,11 @@ ROUTES = Routes()
 async def request_reset(context: RequestContext, body: AskResetBody) -> web.Response:
     """Returns 202 for any login. A confirmed address gets a link that works once within 30 minutes, at most five times a day."""
     services = context.services
-    try:
-        _, login_key = canonical_login(body.login)
-    except ApiError:
-        login_key = ""  # not a valid login
     state, now_ms = await context.read_state(), services.replica.now_ms()
-    user = state.user_by_login_key(login_key)
+    # The address comes first: anyone can register a login that looks like it.
+    user = state.user_by_address(body.login.strip())
+    if user is None or not state.notifications.settings[user.id].confirmed:
+        user = state.user_by_login_key(login_key_of(body.login))
     network = services.throttle.name_of_client(context.client.address)
     if spent_until_ms(state, network, MAX_CODES_PER_NETWORK, now_ms):
         return empty_response(context.index, status=202)  # a flood of requests writes no log entries

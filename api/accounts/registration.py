@@ -214,7 +214,7 @@ async def invite(context: RequestContext, body: InviteBody) -> web.Response:
     "/api/v1/admin/invitations", "List valid invitations", {200: InvitationsView}, problems=("forbidden",)
 )
 async def list_all(context: RequestContext, _: None) -> web.Response:
-    """Invitations that people requested for themselves are not listed.
+    """Personal invitations, and those that people requested for themselves, are not listed.
 
     `code` and `url` are null for a mailed invitation, for an access token, and for a session that needs step-up.
     """
@@ -223,7 +223,7 @@ async def list_all(context: RequestContext, _: None) -> web.Response:
     views = [
         pre_encoded(_view(context, state, each, with_code=with_code))
         async for each in paced(list(state.registration.invitations.values()))
-        if each.by_user_id and is_good(state, each)
+        if each.by_user_id and not each.user_id and is_good(state, each)
     ]
     return json_response(InvitationsView(views), context.index)
 
@@ -240,6 +240,11 @@ async def withdraw(context: RequestContext, _: None) -> web.Response:
     return empty_response(outcome.index)
 
 
+def join_url(context: RequestContext, code: str | None) -> str | None:
+    """The page on which an invitation is used."""
+    return None if code is None else f"{context.client.origin}/#/join?invitation={code}"
+
+
 def _refuse_odd(address: str) -> None:
     if not is_address(address):
         raise ApiError("invalid-body", errors=[("/address", "is not a valid email address")])
@@ -253,7 +258,7 @@ def _view(
     return InvitationView(
         id=invitation.id,
         code=code,
-        url=None if code is None else f"{context.client.origin}/#/join?invitation={code}",
+        url=join_url(context, code),
         role=invitation.role,
         groups=group_names(state, invitation.groups),
         uses_left=invitation.uses_left,

@@ -46,6 +46,14 @@ def canonical_login(text: str) -> tuple[str, str]:
     return login, folded.translate(_LOOK_ALIKES)
 
 
+def login_key_of(text: str) -> str:
+    """The key of a login; empty if the text is not a valid one."""
+    try:
+        return canonical_login(text)[1]
+    except ApiError:
+        return ""
+
+
 def _script(character: str) -> str:
     if character in _MARKS:
         return ""

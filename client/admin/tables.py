@@ -28,9 +28,11 @@ class Tables(ImportJobs):
         history: bool = False,
         progress: Progress | None = None,
         paid: bool = False,
+        create_groups: bool | None = None,
     ) -> Imported:
         """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id`: whose seats and bookings they are, whatever
         the table says. `history`: also import the bookings that have begun. `paid`: the bookings spend no passes.
+        `create_groups`: create the missing groups of people; by default only those of a column `team`.
 
         Up to 1,000 rows and 1 MiB are imported all or none. A larger table, except of assignments, becomes a job, which is validated
         whole and then applied in parts;
@@ -46,6 +48,8 @@ class Tables(ImportJobs):
             terms["history"] = True
         if paid:
             terms["paid"] = True
+        if create_groups is not None:
+            terms["create_groups"] = create_groups
         data = csv.encode() if isinstance(csv, str) else csv
         has_jobs = what != "assignments"
         if not (has_jobs and is_large(data)):

@@ -171,6 +171,42 @@ class InvitationsView(Struct, frozen=True):
     items: list[InvitationView]
 
 
+class PersonalInvitationView(Struct, frozen=True):
+    """An invitation into an existing account. Unless it was `mailed`, pass `url` on to that person."""
+
+    user_id: str
+    login: str
+    display_name: str | None
+    email: str | None
+    mailed: bool
+    code: str | None
+    url: str | None
+    expires_at: Instant
+
+
+class PersonalInvitationsView(Struct, frozen=True):
+    """The invitations that one request made. `remaining` people still have none."""
+
+    items: list[PersonalInvitationView]
+    remaining: int
+
+
+class InvitedAccountView(Struct, frozen=True):
+    """The account that a personal invitation opens. All fields are null for an invitation to register."""
+
+    login: str | None
+    display_name: str | None
+    email: str | None
+
+
+class OpenInvitationView(Struct, frozen=True):
+    """A user's valid personal invitation."""
+
+    id: str
+    mailed: bool
+    expires_at: Instant
+
+
 class SessionView(Struct, frozen=True):
     """A session. `current` marks the caller's. Address, device and provider are those of the log-in, and empty if unknown."""
 
@@ -225,6 +261,9 @@ class ProfileView(Named, frozen=True):
     groups: list[GroupNameView] = field(default_factory=list)
     limits: LimitsView = LimitsView()
     factors: Annotated[int, Meta(description="How many second factors they have.")] = 0
+    email: Annotated[str | None, Meta(description="Only an address that an administrator imported.")] = None
+    joined: Annotated[bool, Meta(description="False while they have no way to log in.")] = True
+    invitation: OpenInvitationView | None = None
 
 
 class ProfilesView(Struct, frozen=True):

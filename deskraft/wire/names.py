@@ -42,8 +42,17 @@ def seat_ids_for(names: Sequence[str], taken: Iterable[str] = ()) -> list[str]:
 
 def space_id_for(name: str, taken: Iterable[str] = ()) -> str:
     """A new id for a space: `Офис на Неве` gives `ofis-na-neve`."""
+    return _lower_case_id(name, "space", taken)
+
+
+def group_id_for(name: str, taken: Iterable[str] = ()) -> str:
+    """A new id for a group, made as that of a space."""
+    return _lower_case_id(name, "group", taken)
+
+
+def _lower_case_id(name: str, prefix: str, taken: Iterable[str]) -> str:
     stem = re.sub("[.-]+", "-", _transliterated(name).lower())
-    return _unused(stem if stem[:1].isalpha() else f"space-{stem}".rstrip("-"), set(taken))
+    return _unused(stem if stem[:1].isalpha() else f"{prefix}-{stem}".rstrip("-"), set(taken))
 
 
 class NameIndex:

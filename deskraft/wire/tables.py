@@ -49,6 +49,7 @@ class ImportView(Struct, frozen=True):
         ),
     ] = []
     warnings: Annotated[list[LineView], Meta(description="Content of the file that is not imported.")] = []
+    new_groups: Annotated[list[str], Meta(description="The names of the groups that it creates.")] = []
 
 
 class ImportJobView(Struct, frozen=True):

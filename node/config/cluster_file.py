@@ -361,8 +361,8 @@ def _bootstrap(key: str, value: object, folder: Path) -> Bootstrap:
         _space(f"{spaces_key}[{i}]", item) for i, item in enumerate(take_items(spaces_key, spaces_value))
     )
     section.close()
-    if not 1 <= len(spaces) <= MAX_SPACES:
-        raise ConfigValueError(spaces_key, f"1 to {MAX_SPACES} spaces expected, not {len(spaces)}")
+    if len(spaces) > MAX_SPACES:
+        raise ConfigValueError(spaces_key, f"at most {MAX_SPACES} spaces expected, not {len(spaces)}")
     _refuse_repeats((space.id for space in spaces), lambda i: f"{spaces_key}[{i}].id", "space")
     seats = sum(len(space.seats) for space in spaces)
     if seats > MAX_SEATS_IN_ALL:

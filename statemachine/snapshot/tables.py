@@ -770,6 +770,9 @@ def _load_invitation(tables: Tables, invitation: Invitation) -> None:
     require(invitation.secret_hash not in known.by_hash, "duplicate invitation secret")
     maker = invitation.by_user_id
     require(not maker or maker in tables.accounts.users, "invitation from an unknown user")
+    if invitation.user_id:
+        require(invitation.user_id in tables.accounts.users, "an invitation into an unknown account")
+        require(invitation.user_id not in known.by_account, "two invitations into one account")
     known.put(invitation)
 
 

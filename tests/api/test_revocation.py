@@ -218,6 +218,7 @@ async def test_the_table_is_complete(node: Node) -> None:
         assert ended_by(cause) <= {Access.SESSION, Access.STREAM, Access.TOKEN, *revocation.OF_ONE_USER}
     with_secrets = {each.__name__ for each in get_args(Command) if "secret_hash" in each.__struct_fields__}
     rows = {"MakeToken", "AskReset", "FinishReset", "OpenCalendar", "AddKiosk", "Invite", "AskToRegister"}
+    rows |= {"AcceptInvitation"}  # its link ends as a reset link does, and as its maker's invitations do
     assert with_secrets == rows, "a new kind of secret needs a row in the revocation table"
 
 

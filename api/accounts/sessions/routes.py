@@ -13,7 +13,7 @@ from aiohttp import web
 
 from deskraft.api.accounts.sessions.schemas import LoginBody, RefreshBody, RegisterBody, SignInBody
 from deskraft.api.auth.handlers import submit
-from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.login_names import canonical_login, login_key_of
 from deskraft.api.auth.login_throttle import Attempt
 from deskraft.api.auth.password_hashing import source_of
 from deskraft.api.auth.pending_login import factor_needed
@@ -29,6 +29,7 @@ from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.people import display_name_of
 from deskraft.api.core.views.serializers import me_view, user_view
 from deskraft.node.config.derived_secrets import hash_of
+from deskraft.node.delivery.mail.address_confirmation import is_address
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.registration.rules import check_registration, is_counted, network_wait_ms
 from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession, Session
@@ -139,22 +140,44 @@ def names_here(context: RequestContext, state: State) -> list[str]:
     example={"login": "ada", "password": "a long pass phrase"},
 )
 async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
-    """Opens a session, which is valid on every node."""
+    """Opens a session, which is valid on every node. `login` may also be the user's confirmed or imported email address."""
     return tokens_response(context, await open_session(context, body, body.device_token), new_device=True)
 
 
 async def open_session(context: RequestContext, body: SignInBody, device_token: str | None) -> Session:
-    """Verify the password and open a session. Raises `ApiError`."""
-    services = context.services
+    """Verify the password and open a session. Raises `ApiError`.
+
+    A name with `@` may be one user's login and another's address. Both are tried, each under a throttle of its own, so that neither user
+    can keep the other out or reset their failures. A failure always tries both, so its time and response reveal neither.
+    """
     context.idempotency_key()  # reject a bad key before checking the password
-    try:
-        _, login_key = canonical_login(body.login)
-    except ApiError:
-        raise ApiError("wrong-credentials") from None  # not a valid login
+    login_key, address = login_key_of(body.login), body.login.strip().lower()
+    if not login_key and not is_address(address):
+        raise ApiError("wrong-credentials")
     state = await context.read_state()
     if not state.bootstrapped:  # the first administrator's password is not wrong, only early
         raise ApiError("not-born")
-    known = state.user_by_login_key(login_key)
+    by_login = state.user_by_login_key(login_key)
+    candidates = [(login_key, by_login)] if login_key else []
+    if is_address(address):
+        by_address = state.user_by_address(address)
+        candidates.append((f"address {address}", None if by_address is by_login else by_address))
+    errors: list[ApiError] = []
+    for name, user in sorted(candidates, key=lambda candidate: candidate[1] is None):
+        try:
+            return await _try_account(context, body, device_token, name, user)
+        except ApiError as error:
+            if error.code not in ("wrong-credentials", "too-many-attempts"):
+                raise
+            errors.append(error)
+    raise next((error for error in errors if error.code == "too-many-attempts"), errors[0])
+
+
+async def _try_account(
+    context: RequestContext, body: SignInBody, device_token: str | None, name: str, known: User | None
+) -> Session:
+    """Log in as this user, throttled under `name`. Without a user it fails, and takes as long."""
+    services, state = context.services, context.services.replica.state
     now_ms = services.replica.now_ms()
     device = None
     if known is not None:
@@ -162,11 +185,11 @@ async def open_session(context: RequestContext, body: SignInBody, device_token: 
         strange_before_ms = account_status.strange_before_ms if account_status is not None else 0
         device = services.device_tokens.read(device_token, known.id, now_ms, strange_before_ms)
     with await services.throttle.log_in(
-        login_key, context.client.address, device, context.remaining_seconds()
+        name, context.client.address, device, context.remaining_seconds()
     ) as attempt:
         try:
             for _ in range(MAX_LOGIN_ATTEMPTS):
-                outcome = await _log_in(context, body, login_key, attempt)
+                outcome = await _log_in(context, body, known.login_key if known else "", attempt)
                 if outcome.code != "credentials-changed":
                     break
             if outcome.ok:

@@ -30,12 +30,13 @@ from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.endpoint import CURSOR, DEFAULT_LIMIT, LIMIT
 from deskraft.api.core.routing.paging import MAX_SCANNED, cursor_position, next_link
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.routing.user_filters import BLOCKED, ROLE, SEARCH, STAFF, is_wanted
+from deskraft.api.core.routing.user_filters import BLOCKED, JOINED, ROLE, SEARCH, STAFF, is_wanted
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.serializers import staff_of
 from deskraft.api.spaces.spaces.patch import narrow_policy
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
+from deskraft.statemachine.accounts.personal_invitations.rules import has_joined
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy, SetLimits
 from deskraft.statemachine.accounts.users.model import (
     EndSessionsOf,
@@ -63,7 +64,7 @@ ROUTES = Routes()
     "/api/v1/admin/users",
     "List users, oldest first",
     {200: ProfilesView},
-    query=(SEARCH, ROLE, STAFF, BLOCKED, LIMIT, CURSOR),
+    query=(SEARCH, ROLE, STAFF, BLOCKED, JOINED, LIMIT, CURSOR),
     problems=("forbidden",),
 )
 async def users(context: RequestContext, _: None) -> web.Response:
@@ -80,6 +81,8 @@ async def users(context: RequestContext, _: None) -> web.Response:
         scanned += 1
         user = state.accounts.users[user_id]
         if "staff" in query and bool(staff_of(state, user_id)) != (query["staff"] == "yes"):
+            continue
+        if "joined" in query and has_joined(state, user_id) != (query["joined"] == "yes"):
             continue
         if is_wanted(user, state, query.get("search"), query.get("role"), query.get("blocked")):
             items.append(profile_view(state, user))

@@ -41,6 +41,7 @@ from deskraft.api.delivery.calendars.routes import feeds_of
 from deskraft.api.delivery.notifications.devices import devices_of
 from deskraft.api.delivery.notifications.routes import notifications_view
 from deskraft.node.replica import Replica
+from deskraft.statemachine.accounts.personal_invitations.rules import has_joined, open_invitation
 from deskraft.statemachine.accounts.security_log.model import SecurityRecord
 from deskraft.statemachine.accounts.sessions.model import Session
 from deskraft.statemachine.accounts.users.model import ChangePassword, EndSessions, EraseAccount, User
@@ -50,6 +51,7 @@ from deskraft.wire.accounts import (
     BarredView,
     ExportView,
     LimitsView,
+    OpenInvitationView,
     OwnPolicyView,
     ProfileView,
     SessionsView,
@@ -265,6 +267,7 @@ def profile_view(state: State, user: User) -> ProfileView:
     """A user without anything secret."""
     account_status = state.accounts.statuses.get(user.id)
     blocked_at_ms = account_status.blocked_at_ms if account_status is not None else 0
+    invitation = open_invitation(state, user.id)
     return ProfileView(
         id=user.id,
         login=user.login,
@@ -278,6 +281,13 @@ def profile_view(state: State, user: User) -> ProfileView:
         groups=group_names(state, state.accounts.groups_of(user.id)),
         factors=len(factors_of(state, user.id)),
         limits=_limits_view(state, user.id),
+        email=state.notifications.imported_address(user.id) or None,
+        joined=has_joined(state, user.id),
+        invitation=None
+        if invitation is None
+        else OpenInvitationView(
+            invitation.id, bool(invitation.address), instant_of_ms(invitation.expires_at_ms)
+        ),
     )
 
 

@@ -31,6 +31,7 @@ SEARCH = Parameter(
 ROLE = choice("role", ("user", "admin"), "Only users with this role.")
 STAFF = choice("staff", ("yes", "no"), "Only users who are staff of some space, or of none.")
 BLOCKED = choice("blocked", ("yes", "no"), "Only users who are blocked, or are not.")
+JOINED = choice("joined", ("yes", "no"), "Only users who can log in, or have yet to choose a password.")
 SUBJECT = Parameter(
     "subject",
     "Only what was done to this id.",
@@ -49,7 +50,12 @@ def is_wanted(user: User, state: State, search: str | None, role: str | None, bl
     """Whether a filter lets a user through."""
     if is_erased(user) or (role is not None and user.role != role):
         return False
-    if search is not None and search != user.id and not matches(user, search):
+    if (
+        search is not None
+        and search != user.id
+        and not matches(user, search)
+        and search != search_key(state.notifications.imported_address(user.id))
+    ):
         return False
     if blocked is None:
         return True

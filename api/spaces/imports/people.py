@@ -1,80 +1,195 @@
-"""Rows of people as an `ImportPeople` command. It creates accounts; it never changes one, nor makes an administrator or staff."""
+"""Rows of people as an `ImportPeople` command.
+
+It creates accounts, and never makes an administrator or staff. Of an existing account it changes only the address, until its owner joins.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.login_names import canonical_login, login_key_of
 from deskraft.api.core.local_time import instant_of_ms
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.uuid7 import uuid7
 from deskraft.api.core.views.people import tidy_name
+from deskraft.api.spaces.imports.new_logins import proposed_logins
 from deskraft.api.spaces.imports.plans import Ledger, Plan
 from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import key_of, meaning
+from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
+from deskraft.node.delivery.mail.address_confirmation import is_address
+from deskraft.statemachine.accounts.personal_invitations.rules import has_joined
 from deskraft.statemachine.accounts.users.model import AccountStatus
-from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS
-from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
-from deskraft.statemachine.spaces.imports.rules import UNCHANGED
+from deskraft.statemachine.limits import MAX_DISPLAY_NAME_CHARS, MAX_GROUPS
+from deskraft.statemachine.spaces.imports.model import ImportPeople, JobPart, NewGroup, NewPerson
+from deskraft.statemachine.spaces.imports.rules import UNCHANGED, NewAccounts
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
-from deskraft.wire.names import name_key
+from deskraft.wire.names import group_id_for, name_key
 from deskraft.wire.tables import RowView
 
 _LIST = re.compile(r"[,;|]")
+_ADDRESS_IN_CELL = re.compile(r"(?:[^<>]*<|mailto:)([^<>]+)>?")  # as mail programs copy it
 _WORD = re.compile(r"\w+")
 _NAME_PARTS = ("first_name", "last_name")
 
 
-def plan_people(state: State, rows: Iterable[Row], now_ms: int) -> Plan:
-    """Several rows of one person are merged, so they must be planned together."""
-    ledger = Ledger()
-    groups = {name_key(each.name): each.id for each in state.accounts.groups.values()}
-    groups |= {name_key(each): each for each in state.accounts.groups}
+def plan_people(
+    state: State,
+    rows: Sequence[Row],
+    now_ms: int,
+    *,
+    create_groups: bool | None = None,
+    earlier: NewAccounts | None = None,
+    new_groups: dict[str, str] | None = None,
+) -> Plan:
+    """Several rows of one person are merged, so they must be planned together.
+
+    `earlier` and `new_groups` (names by id) carry on from the previous part of the same file.
+    """
+    ledger = Ledger(new_groups=dict(new_groups or {}))
+    groups = _Groups(state, ledger, create_groups)
+    logins = _Logins(state, ledger, rows, earlier or NewAccounts())
     people: dict[str, tuple[int, NewPerson]] = {}
 
     def take(row: Row) -> None:
-        blocked = ledger.is_switched_off(row, "blocked")
-        person = _person(row, groups, bool(blocked), now_ms)
-        ledger.ignore(
-            row, *(part for part in _NAME_PARTS if not _has_words(person.display_name, row.get(part)))
-        )
+        blocked, name = ledger.is_switched_off(row, "blocked"), _display_name(row)
+        login, login_key, address = logins.of(row, name)
+        person = NewPerson(uuid7(now_ms), login, login_key, (), bool(blocked), name, address)
+        is_new = login_key not in state.accounts.users_by_login
+        person = replace(person, groups=groups.of(row, is_new=is_new))
+        ledger.ignore(row, *(part for part in _NAME_PARTS if not _has_words(name, row.get(part))))
         _warn_of_what_is_left(state, ledger, row, person, blocked)
         if state.version < SINCE["NewPerson.display_name"] and person.display_name:
             ledger.warn(row, "display_name", "not-yet", "names can be imported once all nodes are upgraded")
             person = replace(person, display_name="")
-        line, earlier = people.setdefault(person.login_key, (row.line, person))
-        if earlier is not person:
-            people[person.login_key] = line, _merged(earlier, line, person, row)
-            ledger.settled.append(RowView(row.line, UNCHANGED, _values(person), "repeated"))
+        line, first = people.setdefault(person.login_key, (row.line, person))
+        if first is not person:
+            people[person.login_key] = line, _merged(first, line, person, row)
+            ledger.settled.append(RowView(row.line, UNCHANGED, _values(person, ledger), "repeated"))
 
     ledger.read(rows, take)
-    ledger.sent = [RowView(line, "", _values(person)) for line, person in people.values()]
-    return Plan(ImportPeople(tuple(person for _, person in people.values())), ledger)
+    ledger.sent = [RowView(line, "", _values(person, ledger)) for line, person in people.values()]
+    return Plan(people_command([person for _, person in people.values()], ledger.new_groups), ledger)
 
 
-def _person(row: Row, groups: dict[str, str], blocked: bool, now_ms: int) -> NewPerson:
-    try:
-        login, login_key = canonical_login(row.get("login"))
-    except ApiError as refusal:
-        raise row.error("login", refusal.code, refusal.detail) from None
-    return NewPerson(uuid7(now_ms), login, login_key, _groups(row, groups), blocked, _display_name(row))
+def people_command(
+    people: Sequence[NewPerson], new_groups: dict[str, str], part: JobPart | None = None
+) -> ImportPeople:
+    """The command for these people, with those of the new groups that they join."""
+    joined = {group_id for person in people for group_id in person.groups}
+    groups = tuple(NewGroup(group_id, name) for group_id, name in new_groups.items() if group_id in joined)
+    return ImportPeople(tuple(people), part, groups)
 
 
-def _groups(row: Row, groups: dict[str, str]) -> tuple[str, ...]:
-    cell = row.get("groups")
-    named = (
-        [cell] if name_key(cell) in groups else [each.strip() for each in _LIST.split(cell) if each.strip()]
-    )
-    for name in named:
-        if name_key(name) not in groups:
-            raise row.error(
-                "groups", "unknown-group", f"there is no group {name[:100]}: create it first", name
-            )
-    return tuple(sorted({groups[name_key(each)] for each in named}))
+class _Logins:
+    """Finds whose row it is: by its login, else by its address, else under a proposed login."""
+
+    def __init__(self, state: State, ledger: Ledger, rows: Sequence[Row], earlier: NewAccounts) -> None:
+        self._state, self._ledger, self._earlier = state, ledger, earlier
+        self._claimed = {login_key_of(row.get("login")) for row in rows}
+        self._by_address: dict[str, str] = {}  # logins of this file, by address in lower case
+        self._proposals: dict[str, Iterator[str]] = {}  # by their first, so that none is tried twice
+
+    def of(self, row: Row, name: str) -> tuple[str, str, str]:
+        """The login, its key, and the address to store. Raises `LineError`."""
+        address = self._address(row)
+        owner = self._state.user_by_address(address)
+        owner_login = owner.login if owner else self._by_address.get(address.lower(), "")
+        text = row.get("login") or owner_login
+        if not text and (address or (name and "login" not in row.table.header.fields)):
+            text = self._propose(row, address, name)
+        try:
+            login, login_key = canonical_login(text)
+        except ApiError as error:
+            raise row.error("login", error.code, error.detail) from None
+        if row.get("login") and login_key in self._earlier.login_keys:
+            raise row.error("login", "person-twice", f"{login} is proposed for an earlier row too")
+        if row.get("login") and (
+            address.lower() in self._earlier.addresses or login_key_of(owner_login) not in ("", login_key)
+        ):
+            detail = f"{address} belongs to another account, so {login} does not get it"
+            self._ledger.warn(row, "email", "email-taken", detail)
+            address = ""
+        if address:
+            self._by_address[address.lower()] = login
+        return login, login_key, address
+
+    def _address(self, row: Row) -> str:
+        """A row with a login is imported without an address that cannot be used."""
+        cell = row.get("email")
+        address = match[1] if (match := _ADDRESS_IN_CELL.fullmatch(cell)) else cell
+        if cell and not is_address(address):
+            error = row.error("email", "invalid-email", f"{cell[:100]!r} is not a valid email address")
+        elif cell and self._state.version < SINCE["NewPerson.address"]:
+            error = row.error("email", "not-yet", "addresses can be imported once all nodes are upgraded")
+        else:
+            return address
+        if not row.get("login"):
+            raise error
+        self._ledger.warnings.append(error.view())
+        return ""
+
+    def _propose(self, row: Row, address: str, name: str) -> str:
+        """An account that merely has the proposed login may be a stranger's, so it never gets the address."""
+        best = next(proposed_logins(address, name))
+        for login in self._proposals.setdefault(best, proposed_logins(address, name)):
+            user = self._state.user_by_login_key(login)
+            if login in self._claimed or login in self._earlier.login_keys:
+                continue
+            if user is None or (not address and user.display_name == name):
+                break
+        self._claimed.add(login)
+        if login != best and user is None:
+            detail = f"the login {best} is taken, so a new account {login} is created"
+            self._ledger.warn(row, "email", "login-numbered", detail, login)
+        return login
+
+
+class _Groups:
+    """Finds the groups that a row names, and adds missing ones to the ledger's `new_groups`."""
+
+    def __init__(self, state: State, ledger: Ledger, create: bool | None) -> None:
+        self._ledger, self._existing = ledger, state.accounts.groups
+        self._create = create if state.version >= SINCE["NewGroup"] else False
+        self._ids = {name_key(name): group_id for group_id, name in ledger.new_groups.items()}
+        self._ids |= {name_key(group.name): group.id for group in self._existing.values()}
+        self._ids |= {name_key(group_id): group_id for group_id in self._existing}
+
+    def of(self, row: Row, *, is_new: bool) -> tuple[str, ...]:
+        """Their ids in order. Raises `LineError`."""
+        ids = {
+            self._id(row, field, name, is_new=is_new)
+            for field in ("groups", "team")
+            for name in self._names(row.get(field))
+        }
+        return tuple(sorted(ids - {""}))
+
+    def _names(self, cell: str) -> list[str]:
+        names = [cell] if name_key(cell) in self._ids else _LIST.split(cell)
+        return [name for name in map(tidy_name, names) if name]
+
+    def _id(self, row: Row, field: str, name: str, *, is_new: bool) -> str:
+        if name_key(name) in self._ids:
+            return self._ids[name_key(name)]
+        create = field == "team" if self._create is None else self._create
+        if not create and field == "groups":
+            raise row.error(field, "unknown-group", f"there is no group {name[:100]}: create it first", name)
+        if not create or not is_new:
+            self._ledger.ignore(row, field)
+            return ""
+        if len(name) > MAX_TITLE_CHARACTERS:
+            detail = f"a group's name can have at most {MAX_TITLE_CHARACTERS} characters"
+            raise row.error(field, "too-long-text", detail, str(MAX_TITLE_CHARACTERS))
+        new_groups = self._ledger.new_groups
+        if len(self._existing) + len(new_groups) >= MAX_GROUPS:
+            raise row.error(field, "too-many-groups", f"there can be at most {MAX_GROUPS} groups", name)
+        group_id = self._ids[name_key(name)] = group_id_for(name, (*self._existing, *new_groups))
+        new_groups[group_id] = name
+        return group_id
 
 
 def _display_name(row: Row) -> str:
@@ -97,11 +212,14 @@ def _has_words(name: str, part: str) -> bool:
 
 def _merged(earlier: NewPerson, line: int, later: NewPerson, row: Row) -> NewPerson:
     names = {earlier.display_name, later.display_name} - {""}
-    if len(names) > 1 or (earlier.blocked != later.blocked):
-        detail = f"{later.login} is on line {line} too, with another name or status"
+    addresses = {earlier.address.lower(), later.address.lower()} - {""}
+    if len(names) > 1 or len(addresses) > 1 or (earlier.blocked != later.blocked):
+        detail = f"{later.login} is on line {line} too, with another name, address or status"
         raise row.error("login", "person-twice", detail)
     groups = tuple(sorted({*earlier.groups, *later.groups}))
-    return replace(earlier, groups=groups, display_name=next(iter(names), ""))
+    return replace(
+        earlier, groups=groups, display_name=next(iter(names), ""), address=earlier.address or later.address
+    )
 
 
 def _warn_of_what_is_left(
@@ -125,6 +243,9 @@ def _warn_of_what_is_left(
     differences = {
         "display_name": person.display_name not in ("", user.display_name),
         "groups": not set(person.groups) <= set(account_status.groups),
+        "email": bool(person.address)
+        and has_joined(state, user.id)
+        and state.user_by_address(person.address) != user,
         "blocked": blocked not in (None, account_status.blocked_at_ms > 0),
     }
     if different := [name for name, differs in differences.items() if differs]:
@@ -132,11 +253,12 @@ def _warn_of_what_is_left(
         ledger.warn(row, different[0], "account-not-changed", detail, person.login)
 
 
-def _values(person: NewPerson) -> dict[str, str]:
+def _values(person: NewPerson, ledger: Ledger) -> dict[str, str]:
     values = {
         "login": person.login,
         "display_name": person.display_name,
-        "groups": ", ".join(person.groups),
+        "email": person.address,
+        "groups": ", ".join(ledger.new_groups.get(group_id, group_id) for group_id in person.groups),
         "blocked": "yes" if person.blocked else "",
     }
     return {name: text for name, text in values.items() if text}

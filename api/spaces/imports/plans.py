@@ -45,6 +45,7 @@ class Ledger:
     omissions: Omissions = field(default_factory=Omissions)
     as_guests: int = 0
     extra_rows: int = 0  # a row of the file may stand for several
+    new_groups: dict[str, str] = field(default_factory=dict)  # that the rows create: names by id
     _accounted: dict[str, str] = field(
         default_factory=dict
     )  # the metadata of the current row that needs no warning
@@ -136,6 +137,7 @@ class Ledger:
             True, table.row_count, result.added, result.changed, unchanged, len(self._skipped()), self.as_guests,
             first_lines([*self.errors, *self.refusals(result)]), table.reading(), first_rows([*checked, *self.settled]),
             all_warnings(table, self.warnings, self.omissions),
+            new_groups=list(self.new_groups.values()),
         )  # fmt: skip
 
     def report(self, table: Table, result: Imported) -> ImportView:
@@ -145,6 +147,7 @@ class Ledger:
         return ImportView(
             False, table.row_count, result.added, result.changed, unchanged, len(skipped), self.as_guests, [],
             table.reading(), first_rows(skipped), all_warnings(table, self.warnings, self.omissions),
+            new_groups=list(self.new_groups.values()),
         )  # fmt: skip
 
     def _skipped(self) -> list[RowView]:

@@ -23,7 +23,7 @@ from deskraft.api.spaces.imports import attendees, history
 from deskraft.api.spaces.imports.booking_warnings import NOT_CHANGED, has_other_note
 from deskraft.api.spaces.imports.bookings import plan_bookings
 from deskraft.api.spaces.imports.directory import Directory
-from deskraft.api.spaces.imports.people import plan_people
+from deskraft.api.spaces.imports.people import people_command, plan_people
 from deskraft.api.spaces.imports.plans import (
     MAX_LINES_SHOWN,
     MAX_ROWS_SHOWN,
@@ -103,6 +103,7 @@ class Review:
         *,
         with_history: bool,
         paid: bool = False,
+        create_groups: bool | None = None,
     ) -> None:
         self._replica = replica
         self.what = what
@@ -118,6 +119,8 @@ class Review:
         self._shown: list[RowView] = []
         self._as_guests = 0
         self._accounts = rules.NewAccounts()
+        self._create_groups = create_groups
+        self._new_groups: dict[str, str] = {}
         self._entries: list[Entry] = []  # all but the past bookings
         self._past: list[Entry] = []  # in the order of the file
         self._past_by_day: dict[int, list[Entry]] = {}
@@ -208,7 +211,8 @@ class Review:
         """The command that stores these, and the same entries in the order of its rows."""
         items = [each.item for each in entries]
         if self.what == "people":
-            return ImportPeople(tuple(each for each in items if isinstance(each, NewPerson)), part), entries
+            people = [item for item in items if isinstance(item, NewPerson)]
+            return people_command(people, self._new_groups, part), entries
         if self.what == "seats":
             return ImportSeats(tuple(each for each in items if isinstance(each, SeatsOfSpace))), entries
         past = tuple(each for each in items if isinstance(each, PastBooking))
@@ -227,6 +231,7 @@ class Review:
         return ImportView(
             True, table.row_count, counts[ADDED], counts[CHANGED], counts[UNCHANGED], counts[SKIPPED], self._as_guests,
             first_lines(self.errors), reading, first_rows(self._shown), all_warnings(table, self.warnings, self._omissions),
+            new_groups=list(self._new_groups.values()),
         )  # fmt: skip
 
     def report(self, table: Table, reading: ReadingView, added: int, changed: int) -> ImportView:
@@ -235,6 +240,7 @@ class Review:
         return ImportView(
             False, rows, added, changed, max(0, rows + self._extra_rows - added - changed - skipped), skipped, self._as_guests, [], reading,
             first_rows(each for each in self._shown if each.action == SKIPPED), all_warnings(table, self.warnings, self._omissions),
+            new_groups=list(self._new_groups.values()),
         )  # fmt: skip
 
     async def release(self) -> None:
@@ -250,11 +256,19 @@ class Review:
 
     def _check_people(self, rows: list[Row]) -> None:
         state = self._replica.state
-        plan = plan_people(state, rows, self._replica.now_ms())
+        plan = plan_people(
+            state,
+            rows,
+            self._replica.now_ms(),
+            create_groups=self._create_groups,
+            earlier=self._accounts,
+            new_groups=self._new_groups,
+        )
+        self._new_groups = plan.ledger.new_groups
         assert isinstance(plan.command, ImportPeople)
         actions = rules.check_people_rows(state, plan.command, self._accounts)
         for row, person, action in zip(plan.ledger.sent, plan.command.people, actions, strict=True):
-            if action == ADDED:
+            if action in (ADDED, CHANGED):
                 self._entries.append(Entry(row.line, person))
         self._account(plan.ledger, actions)
 

@@ -79,7 +79,8 @@ ROUTES = Routes()
 )
 async def import_table(context: RequestContext, body: ImportBody) -> web.Response:
     """Imports all rows or none. The answer says how the file was read; a dry run also shows the first rows as they would be stored.
-    An import never makes an administrator or staff, and does not change an existing account. More than 1,000 rows or 1 MiB need an
+    An import never makes an administrator or staff, and changes no account but the address of one that has not been joined.
+    People need a `login`, or an `email` from which one is proposed. More than 1,000 rows or 1 MiB need an
     import job; `assignments` have none, so split such a file.
     """
     await require_admin(context)
@@ -225,7 +226,7 @@ def check_rows(context: RequestContext, command: ImportCommand | ImportAssignmen
 
 def _plan(state: State, body: ImportBody, rows: list[Row], directory: Directory, now_ms: int) -> Plan:
     if body.what == "people":
-        return plan_people(state, rows, now_ms)
+        return plan_people(state, rows, now_ms, create_groups=body.create_groups)
     if body.what == "seats":
         return plan_seats(state, rows, directory)
     if body.what == "assignments":

@@ -64,6 +64,12 @@ Paid = Annotated[
         description="The bookings are paid for already: they spend no passes, and cancelling them refunds none."
     ),
 ]
+CreateGroups = Annotated[
+    bool | None,
+    Meta(
+        description="Create the missing groups of people. By default: those of the column `team`, not of `groups`."
+    ),
+]
 OneSpace = Annotated[Name | None, Meta(description="The space to import into, whatever the table says.")]
 Country = Annotated[str, Meta(pattern="^[A-Z]{2}$", description="ISO 3166-1.", examples=["RU"])]
 Region = Annotated[str, Meta(max_length=50, description="ISO 3166-2 without the country.", examples=["BY"])]
@@ -85,6 +91,7 @@ class ImportBody(Body, frozen=True, omit_defaults=True):
     answers: Answers = field(default_factory=dict)
     history: WithHistory = False
     paid: Paid = False
+    create_groups: CreateGroups = None
 
 
 class ImportJobBody(Body, frozen=True, omit_defaults=True):
@@ -103,6 +110,7 @@ class ImportJobBody(Body, frozen=True, omit_defaults=True):
     answers: Answers = field(default_factory=dict)
     history: WithHistory = False
     paid: Paid = False
+    create_groups: CreateGroups = None
 
 
 class BalancesBody(Body, frozen=True, omit_defaults=True):

@@ -17,6 +17,9 @@ from deskraft.statemachine.protocol import Event
 class _Words(NamedTuple):
     invited: tuple[str, str]  # subject, opening
     asked: tuple[str, str]
+    account_ready: str
+    choose_first: str
+    accept_command: str
     once: str
     register: str
     by_command: str
@@ -36,6 +39,9 @@ _WORDS: dict[Language, _Words] = {
     "en": _Words(
         invited=("Your invitation to Deskraft ({cluster})", "You are invited to create an account and book desks."),
         asked=("Create your account", "Finish creating your account to start booking desks."),
+        account_ready="An account is ready for you to book desks. Choose a password, then log in with this email address or as {login}.",
+        choose_first="Choose a password",
+        accept_command="To use it, run: deskraft invitation accept -- {code}",
         once="This invitation can be used once and expires in {time}.",
         register="Create an account",
         by_command="To use it, run: deskraft register LOGIN --invitation {code}",
@@ -66,6 +72,9 @@ _WORDS: dict[Language, _Words] = {
     "ru": _Words(
         invited=("Приглашение в Deskraft ({cluster})", "Вас приглашают создать аккаунт, чтобы бронировать места."),
         asked=("Создайте аккаунт", "Завершите регистрацию, чтобы бронировать места."),
+        account_ready="Для вас создан аккаунт, чтобы бронировать места. Придумайте пароль и входите по этому адресу почты или как {login}.",
+        choose_first="Придумать пароль",
+        accept_command="Чтобы воспользоваться им, выполните команду: deskraft invitation accept -- {code}",
         once="Приглашение одноразовое. Срок действия: {time}.",
         register="Создать аккаунт",
         by_command="Чтобы воспользоваться им, выполните команду: deskraft register LOGIN --invitation {code}",
@@ -124,6 +133,25 @@ def inviting(
         remarks=tuple(remarks),
         code="" if page else secret,
         not_me=not_me,
+        page=page,
+    )
+
+
+def personal_invitation(
+    language: Language, secret: str, minutes: int, cluster: str, page_url: str, *, login: str
+) -> MailContent:
+    """The email that invites its reader into the account `login`, for so many minutes."""
+    words = _WORDS[language]
+    remarks = [words.once.format(time=length(language, minutes))]
+    if not page_url:
+        remarks.append(words.accept_command.format(code=secret))
+    page = Fact(words.choose_first, f"{page_url}/#/join?invitation={secret}") if page_url else None
+    return MailContent(
+        language,
+        words.invited[0].format(cluster=cluster),
+        words.account_ready.format(login=login),
+        remarks=tuple(remarks),
+        code="" if page else secret,
         page=page,
     )
 

@@ -216,10 +216,16 @@ class MailTransport:
         secret = self._invitations.of(invitation)
         if secret is None:
             return None  # the line of the secret that it was made from is gone
+        minutes = (invitation.expires_at_ms - invitation.created_at_ms) // 60_000
+        if invitation.user_id:
+            login = delivery.state.accounts.users[invitation.user_id].login
+            return account_letters.personal_invitation(
+                invitation.language, secret, minutes, self._sender.cluster, self._page_url, login=login
+            )
         return account_letters.inviting(
             invitation.language,
             secret,
-            (invitation.expires_at_ms - invitation.created_at_ms) // 60_000,
+            minutes,
             self._sender.cluster,
             self._page_url,
             not_me_url=self._not_me_url(invitation.id, invitation.address),

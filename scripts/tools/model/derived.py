@@ -40,6 +40,11 @@ def _live_by_seat(state: State) -> object:
     return state.bookings.live_by_seat
 
 
+def _by_address(state: State) -> object:
+    """Rules only look an address up, and a log-in takes the oldest of its users."""
+    return state.notifications.by_address
+
+
 def _live_by_day(state: State) -> object:
     """Nobody walks over the users of a day."""
     return {day: _spelled(users) for day, users in state.bookings.live_by_day.items()}
@@ -103,6 +108,7 @@ _AS_RULES_SEE_IT: dict[str, Callable[[State], object]] = {
     "requests.approved_by_user": _approved_by_user,
     "bookings.live_by_day": _live_by_day,
     "bookings.live_by_seat": _live_by_seat,
+    "notifications.by_address": _by_address,
     "bookings.live_by_user": _live_by_user,
     "accounts.session_ends": _session_ends,
     "accounts.token_ends": _token_ends,

@@ -31,7 +31,8 @@ class Invitation(Record, frozen=True, tag="invitation"):
     """A holder of the secret may make an account with this role in these groups, `uses_left` times.
 
     `by_user_id` is the administrator who invites; "": self-requested, and mailed to `address`. An account that is made with an
-    invitation which was mailed has that address. The state holds a SHA-256 of the secret.
+    invitation which was mailed has that address. The state holds a SHA-256 of the secret. With a `user_id` it makes no account, but
+    opens that one (`personal_invitations/rules.py`).
     """
 
     id: str
@@ -47,6 +48,7 @@ class Invitation(Record, frozen=True, tag="invitation"):
     revision: str
     display_name: str = ""  # of the account, unless the person gives another
     staff_of: tuple[str, ...] = ()
+    user_id: str = ""
 
 
 class SetRegistration(Record, frozen=True, tag=100):

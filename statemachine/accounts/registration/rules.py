@@ -117,7 +117,8 @@ def check_registration(tables: Tables, secret_hash: bytes) -> Code | None:
     if not secret_hash:
         return None if rule.registration == "open" and not rule.by_mail else "invitation-needed"
     invitation = tables.registration.find(secret_hash)
-    return None if invitation is not None and is_good(tables, invitation) else "invitation-ended"
+    works = invitation is not None and not invitation.user_id and is_good(tables, invitation)
+    return None if works else "invitation-ended"
 
 
 def is_counted(tables: Tables, secret_hash: bytes) -> bool:
@@ -221,7 +222,7 @@ def invite(tables: Tables, context: ApplyContext, envelope: Envelope, command: I
     """Create an invitation. Administrators only."""
     actor_id = tables.accounts.sessions[envelope.session_id].user_id
     if (
-        not _is_new(tables, command.invitation_id, command.secret_hash)
+        not is_new(tables, command.invitation_id, command.secret_hash)
         or not 0 < command.uses <= MAX_INVITATION_USES
         or (command.uses > 1 and (command.role == "admin" or command.address))
         or (command.uses > 1 and (command.staff_of or command.display_name))
@@ -289,7 +290,7 @@ def request_registration(
 ) -> Outcome:
     """Mail an invitation to an address, if it is welcome and nothing is in the way. Nobody learns whether it was."""
     if (
-        not _is_new(tables, command.invitation_id, command.secret_hash)
+        not is_new(tables, command.invitation_id, command.secret_hash)
         or not address_consent.is_address(command.address)
         or len(command.network) > MAX_ID_CHARS
     ):
@@ -343,7 +344,8 @@ def _accept(
         )
 
 
-def _is_new(tables: Tables, invitation_id: str, secret_hash: bytes) -> bool:
+def is_new(tables: Tables, invitation_id: str, secret_hash: bytes) -> bool:
+    """Whether an id and a hash are well-formed, and no invitation has either."""
     known = tables.registration
     return (
         is_id(invitation_id)

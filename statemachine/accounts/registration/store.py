@@ -19,6 +19,7 @@ class RegistrationStore:
         self.unused: dict[str, UnusedAccount] = {}  # by user
         # Derived from here on.
         self.by_hash: dict[bytes, str] = {}
+        self.by_account: dict[str, str] = {}  # the id of a personal invitation, by user
         self._ends = ExpiryQueue(self.invitations)
 
     @property
@@ -44,11 +45,20 @@ class RegistrationStore:
         self._ends.note(invitation.id, invitation, self.invitations.get(invitation.id))
         self.invitations[invitation.id] = invitation
         self.by_hash[invitation.secret_hash] = invitation.id
+        if invitation.user_id:
+            self.by_account[invitation.user_id] = invitation.id
 
     def drop(self, invitation_id: str) -> None:
         """Forget an invitation."""
-        del self.by_hash[self.invitations.pop(invitation_id).secret_hash]
+        invitation = self.invitations.pop(invitation_id)
+        del self.by_hash[invitation.secret_hash]
+        self.by_account.pop(invitation.user_id, None)
         self._ends.compact()
+
+    def drop_of_account(self, user_id: str) -> None:
+        """Delete the personal invitation into an account, if it has one."""
+        if user_id in self.by_account:
+            self.drop(self.by_account[user_id])
 
     def find(self, secret_hash: bytes) -> Invitation | None:
         """The invitation with this secret."""

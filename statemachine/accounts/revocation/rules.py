@@ -50,6 +50,7 @@ def revoke(
 
 def _end_reset_link(tables: Tables, _context: ApplyContext, user_id: str) -> None:
     tables.accounts.drop_reset(user_id)
+    tables.registration.drop_of_account(user_id)
 
 
 def _end_own_links(tables: Tables, _context: ApplyContext, user_id: str) -> None:

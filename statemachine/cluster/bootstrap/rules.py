@@ -58,6 +58,6 @@ def bootstrap_cluster(
 
 
 def _are_spaces_valid(spaces: tuple[NewSpace, ...]) -> bool:
-    if not 0 < len(spaces) <= MAX_SPACES or len({space.id for space in spaces}) != len(spaces):
+    if len(spaces) > MAX_SPACES or len({space.id for space in spaces}) != len(spaces):
         return False
     return all(is_space_valid(space) for space in spaces)

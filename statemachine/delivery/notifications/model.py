@@ -20,6 +20,7 @@ class Notifications(Record, frozen=True, tag="notifications"):
     `remind_minutes` before the start of a booking there is a reminder (0: none). `asked` codes were asked for since `asked_since_ms`.
     `report_month`: the first month that was not over when the last report was sent, for subscribers to monthly reports (0: none).
     `trusted_from_ms`: from when on a forgotten password can be reset by a mail to the address.
+    `imported`: an administrator entered the address, so administrators see it, and it names the account at log-in while unconfirmed too.
     """
 
     user_id: str
@@ -34,6 +35,7 @@ class Notifications(Record, frozen=True, tag="notifications"):
     report_month: int = 0
     more: tuple[MoreKind, ...] = ()
     trusted_from_ms: int = 0
+    imported: bool = False
 
 
 class Reminder(Record, frozen=True):

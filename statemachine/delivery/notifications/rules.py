@@ -139,6 +139,7 @@ def set_notifications(
         command.report_month,
         command.more,
         before.trusted_from_ms if confirmed else 0,
+        imported=before.imported and before.address == command.address,
     )
     tables.notifications.put_settings(settings)
     if settings.remind_minutes != before.remind_minutes or tables.version < METERED_VERSION:

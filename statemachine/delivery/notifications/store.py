@@ -46,6 +46,8 @@ class NotificationStore:
         self.bursts: dict[str, Burst] = {}  # by `burst_name`, in the order in which they began
         # Derived: who wants to hear of what waits for approval, in the order of `settings`.
         self.approvers: dict[str, None] = {}
+        # Derived: the users with a confirmed or imported address, by that in lower case; no empty inner dicts.
+        self.by_address: dict[str, dict[str, None]] = {}
 
     def put_settings(self, settings: Notifications) -> None:
         """Set what a user wants to hear."""
@@ -53,6 +55,13 @@ class NotificationStore:
         self.settings[settings.user_id] = settings
         if "requests" in settings.more:
             self.approvers[settings.user_id] = None
+        if settings.address and (settings.confirmed or settings.imported):
+            self.by_address.setdefault(settings.address.lower(), {})[settings.user_id] = None
+
+    def imported_address(self, user_id: str) -> str:
+        """The address that an administrator entered for a user, unless they have changed it; otherwise empty."""
+        settings = self.settings.get(user_id)
+        return settings.address if settings is not None and settings.imported else ""
 
     def due_reports(self, month: int, most: int | None) -> list[Notifications]:
         """The settings of up to `most` subscribers who have not had the report that is sent in this month."""
@@ -67,8 +76,12 @@ class NotificationStore:
 
     def drop_settings(self, user_id: str) -> None:
         """A user wants to hear nothing; reminders that are left mean nothing."""
-        self.settings.pop(user_id, None)
+        settings = self.settings.pop(user_id, None)
         self.approvers.pop(user_id, None)
+        if settings is not None and user_id in self.by_address.get(address := settings.address.lower(), ()):
+            del self.by_address[address][user_id]
+            if not self.by_address[address]:
+                del self.by_address[address]
 
     def gather(self, kind: BurstKind, of_id: str, index: int, now_ms: int) -> None:
         """Collect events from this entry on, for a later notification."""

@@ -34,6 +34,14 @@ class NewPerson(Record, frozen=True):
     groups: tuple[str, ...] = ()
     blocked: bool = False
     display_name: str = ""
+    address: str = ""
+
+
+class NewGroup(Record, frozen=True):
+    """A group that an import creates, unless it exists."""
+
+    id: str
+    name: str
 
 
 class PastBooking(Record, frozen=True):
@@ -85,10 +93,11 @@ class ImportBookings(Record, frozen=True, tag=82):
 
 
 class ImportPeople(Record, frozen=True, tag=80):
-    """Create accounts for these people atomically. Existing accounts are unchanged."""
+    """Create accounts for these people atomically. Of an existing account only the address changes, until its owner joins."""
 
     people: tuple[NewPerson, ...]
     part: JobPart | None = None
+    groups: tuple[NewGroup, ...] = ()  # each is created with its first member
 
 
 ImportCommand = ImportSeats | ImportBookings | ImportPeople

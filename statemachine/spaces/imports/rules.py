@@ -5,7 +5,7 @@ failed row. Validation has no side effects, so a dry run uses the same functions
 
 **Idempotent.** Existing data (an account, an identical seat or booking) is not an error and stays unchanged.
 
-People get no password: an administrator resets it when they come. Bookings may break policies, as all that administrators do, and may not
+People get no password: they choose one by a personal invitation. Bookings may break policies, as all that administrators do, and may not
 overlap. The audit has one record for an import; an event for each booking names its owner.
 """
 
@@ -16,7 +16,8 @@ from collections import Counter
 from dataclasses import dataclass, field
 
 from deskraft.statemachine.accounts.audit import rules as audit
-from deskraft.statemachine.accounts.groups.model import GroupsChanged
+from deskraft.statemachine.accounts.groups.model import Group, GroupsChanged, GroupSet
+from deskraft.statemachine.accounts.personal_invitations.rules import has_joined
 from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, User
@@ -30,14 +31,18 @@ from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.rooms import importing as rooms
 from deskraft.statemachine.booking.waitlist.refit import offer_seats, rebase_waiters
+from deskraft.statemachine.delivery.address_consent.rules import is_address
+from deskraft.statemachine.delivery.notifications.model import Notifications, NotificationsSet
 from deskraft.statemachine.limits import (
     MAX_DISPLAY_NAME_CHARS,
     MAX_GROUP_MEMBERS,
+    MAX_GROUPS,
     MAX_GROUPS_PER_USER,
     MAX_GUEST_CHARS,
     MAX_IMPORTED,
     MAX_INVITED_AT_ONCE,
     MAX_NOTE_CHARS,
+    MAX_NOTIFICATIONS,
     MAX_SEATS_PER_SPACE,
     MAX_USERS,
 )
@@ -52,15 +57,17 @@ from deskraft.statemachine.spaces.imports.model import (
     ImportPeople,
     ImportSeats,
     JobPart,
+    NewPerson,
 )
 from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails, SeatRevised, Space, seat_name
 from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, are_details_valid, freed_by, rules_of
 from deskraft.statemachine.spaces.spaces.seat_fields import are_values_valid
 from deskraft.statemachine.store.tables import ApplyContext, Tables
-from deskraft.statemachine.validation import is_user_valid
+from deskraft.statemachine.validation import is_id, is_text, is_user_valid
 
 ADDED, CHANGED, UNCHANGED = "added", "changed", "unchanged"
 _FINE = (ADDED, CHANGED, UNCHANGED)
+ADDRESS_WORK = 10  # of validating one
 
 
 def summary(words: list[str]) -> Imported:
@@ -86,13 +93,24 @@ def import_people(
         for each in people
     ):
         return context.refuse("malformed")
+    addresses = [person.address for person in people if person.address]
+    context.work += ADDRESS_WORK * len(addresses)
+    if (
+        not all(map(is_address, addresses))
+        or len(command.groups) > MAX_GROUPS
+        or not all(is_id(group.id) and is_text(group.name) for group in command.groups)
+    ):
+        return context.refuse("malformed")
     if any(each.user_id in tables.accounts.users for each in people) or len(
         {each.user_id for each in people}
     ) < len(people):
         return context.refuse("duplicate-id")
     words = check_people_rows(tables, command)
     position = len(context.events)
+    group_names = {group.id: group.name for group in command.groups}
     for person, word in zip(people, words, strict=True) if not summary(words).refused else ():
+        if word == CHANGED:
+            _put_address(tables, context, tables.accounts.users_by_login[person.login_key], person.address)
         if word != ADDED:
             continue
         user = User(
@@ -101,6 +119,14 @@ def import_people(
         )  # fmt: skip
         tables.accounts.put_user(user)
         context.record(UserRegistered(user.id, user.login, user.role, context.now_ms))
+        if person.address:
+            _put_address(tables, context, user.id, person.address)
+        for group_id in person.groups if group_names else ():
+            if group_id not in tables.accounts.groups:
+                group = Group(group_id, group_names[group_id], context.revision)
+                tables.accounts.put_group(group)
+                made_at = context.record(GroupSet(group, actor_id, context.now_ms))
+                audit.record(tables, context.index, made_at, actor_id, "group-made", group.id, group.name)
         if person.groups:
             users.put_groups(tables, context, user.id, person.groups)
             context.record(GroupsChanged(user.id, person.groups, actor_id, context.now_ms))
@@ -109,41 +135,82 @@ def import_people(
     return _record_import(tables, context, actor_id, "people-imported", position, words, command.part)
 
 
+def _put_address(tables: Tables, context: ApplyContext, user_id: str, address: str) -> None:
+    """Nothing but an invitation is mailed there until it is confirmed. A link that went to an earlier address ends."""
+    tables.registration.drop_of_account(user_id)
+    tables.notifications.put_settings(
+        Notifications(user_id, address, "en", (), 0, False, 0, 0, context.revision, imported=True)
+    )
+    context.record(NotificationsSet(user_id, confirm=False, at_ms=context.now_ms))
+
+
 @dataclass
 class NewAccounts:
-    """What the rows so far would add: login keys, and members by group."""
+    """What the rows so far would add: login keys, addresses in lower case, groups, and members by group."""
 
     login_keys: set[str] = field(default_factory=set)
+    addresses: set[str] = field(default_factory=set)
+    group_ids: set[str] = field(default_factory=set)
     joining: Counter[str] = field(default_factory=Counter)
 
 
 def check_people_rows(tables: Tables, command: ImportPeople, earlier: NewAccounts | None = None) -> list[str]:
     """The result that each row would have. `earlier` carries on from the previous part of the same file."""
-    words: list[str] = []
     earlier = earlier or NewAccounts()
-    met, joining = earlier.login_keys, earlier.joining
-    room = MAX_USERS - len(tables.accounts.users)
-    for person in command.people:
-        if person.login_key in tables.accounts.users_by_login or person.login_key in met:
-            words.append(UNCHANGED)
-            continue
-        word: Code | None = None
-        if len(met) >= room:
-            word = "too-many-users"
-        elif not tables.accounts.groups.keys() >= set(person.groups):
-            word = "unknown-group"
-        elif len(person.groups) > MAX_GROUPS_PER_USER:
-            word = "too-many-groups"
-        elif any(
-            len(tables.accounts.members.get(each, ())) + joining[each] >= MAX_GROUP_MEMBERS
-            for each in person.groups
+    creatable = {group.id for group in command.groups}
+    return [_check_person(tables, person, creatable, earlier) for person in command.people]
+
+
+def _check_person(tables: Tables, person: NewPerson, creatable: set[str], earlier: NewAccounts) -> str:
+    accounts, address = tables.accounts, person.address.lower()
+    user_id = accounts.users_by_login.get(person.login_key)
+    if user_id is not None:
+        if address in ("", tables.notifications.imported_address(user_id).lower()) or has_joined(
+            tables, user_id
         ):
-            word = "group-full"
-        else:
-            met.add(person.login_key)
-            joining.update(person.groups)
-        words.append(word or ADDED)
-    return words
+            return UNCHANGED
+    elif person.login_key in earlier.login_keys:
+        return UNCHANGED
+    violation = _check_address(tables, address, earlier) if address else None
+    if user_id is None:
+        violation = violation or _check_new_account(tables, person, creatable, earlier)
+    if violation:
+        return violation
+    if address:
+        earlier.addresses.add(address)
+    if user_id is not None:
+        return CHANGED
+    earlier.login_keys.add(person.login_key)
+    earlier.group_ids.update(creatable.intersection(person.groups).difference(accounts.groups))
+    earlier.joining.update(person.groups)
+    return ADDED
+
+
+def _check_address(tables: Tables, address: str, earlier: NewAccounts) -> Code | None:
+    if address in tables.notifications.by_address or address in earlier.addresses:
+        return "email-taken"
+    is_full = len(tables.notifications.settings) + len(earlier.addresses) >= MAX_NOTIFICATIONS
+    return "too-many-notifications" if is_full else None
+
+
+def _check_new_account(
+    tables: Tables, person: NewPerson, creatable: set[str], earlier: NewAccounts
+) -> Code | None:
+    accounts = tables.accounts
+    if len(accounts.users) + len(earlier.login_keys) >= MAX_USERS:
+        return "too-many-users"
+    missing = set(person.groups).difference(accounts.groups)
+    if not missing <= creatable:
+        return "unknown-group"
+    if len(person.groups) > MAX_GROUPS_PER_USER or (
+        missing and len(accounts.groups) + len(earlier.group_ids | missing) > MAX_GROUPS
+    ):
+        return "too-many-groups"
+    is_full = any(
+        len(accounts.members.get(group_id, ())) + earlier.joining[group_id] >= MAX_GROUP_MEMBERS
+        for group_id in person.groups
+    )
+    return "group-full" if is_full else None
 
 
 # --- seats ------------------------------------------------------------------------------------------------------

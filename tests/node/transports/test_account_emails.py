@@ -9,6 +9,11 @@ from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecre
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.accounts.factors.model import AddFactor, Factor
 from deskraft.statemachine.accounts.password_recovery.model import AskReset
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    PersonalLink,
+)
 from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
     Invite,
@@ -21,6 +26,7 @@ from deskraft.statemachine.accounts.users.model import ChangePassword
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
+from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
 from tests.node.transports.test_mail import SECRET, Post
@@ -50,6 +56,23 @@ async def test_an_invitation_has_a_link_that_opens_it() -> None:
         found = re.search(rf"{PAGE}/#/join\?invitation=([\w-]+)", mail.body("plain"))
         assert found is not None and hash_of(found[1]) == secret
         assert "not-me" not in mail.body("plain")
+
+
+async def test_an_imported_person_gets_one_mail_with_their_login_and_link() -> None:
+    code = DerivedSecrets(SECRET, INVITATION).new("batch-0")
+    async with mail_server() as server:
+        post = post_of(server)
+        for version in (3, 4):
+            await post.do(RaiseVersion(version))
+        person = NewPerson("u1", "ada.l", "ada.l", address="ada@example.com")
+        assert await post.do(ImportPeople((person,)), "root") == []
+        invite = InvitePeople("batch", (PersonalLink("u1", hash_of(code)),), 48 * HOUR_MS, True, "ru")
+        (mail,) = await post.do(invite, "root")
+        assert mail.recipient == "ada@example.com"
+        assert "как ada.l" in mail.body("plain")
+        assert f"{PAGE}/#/join?invitation={code}" in mail.body("plain")
+        assert await post.do(AcceptInvitation(hash_of(code), "hash")) == []
+        assert post.world.state.notifications.settings["u1"].confirmed
 
 
 async def test_who_asks_can_say_that_it_was_somebody_else() -> None:

@@ -181,7 +181,12 @@ class Job:
             self._advance("checking", 0, self._file.table.row_count)
             await _patiently(partial(self._replica.read_index, _ATTEMPT_SECONDS))
             review = Review(
-                self._replica, body.what, body.space_id, with_history=body.history, paid=body.paid
+                self._replica,
+                body.what,
+                body.space_id,
+                with_history=body.history,
+                paid=body.paid,
+                create_groups=body.create_groups,
             )
             try:
                 end = await self._check_and_apply(self._file, review)

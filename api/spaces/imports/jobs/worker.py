@@ -186,7 +186,7 @@ def _login_key(row: Row) -> str:
     try:
         return canonical_login(row.get("login"))[1]
     except ApiError:
-        return f" {row.line}"  # no login has a space
+        return f" {row.get('email').lower() or row.line}"  # no login has a space
 
 
 def main() -> None:

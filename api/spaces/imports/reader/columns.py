@@ -21,7 +21,7 @@ from deskraft.api.spaces.imports.reader.vocabulary import (
 
 # Of each of these groups of fields, a table needs one.
 _NEEDED: Mapping[What, tuple[tuple[str, ...], ...]] = {
-    "people": (("login",),),
+    "people": (("login", "email"),),
     "seats": (("seat", "label"),),
     "bookings": (("seat",), ("starts", "date")),
     "passes": (("login", "group"), ("amount", "desk_days", "room_hours")),

@@ -62,7 +62,10 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "фамилия имя, сотрудник, anzeigename, angezeigter name, vollständiger name",
         "first_name": "first name, given name, имя, vorname",
         "last_name": "last name, surname, family name, фамилия, nachname, familienname",
+        "email": "email, email address, work email, business email, mail, mail address, primary email, электронная почта, почта, "
+        "эл почта, адрес электронной почты, рабочая почта, электронный адрес, емейл, email adresse, mailadresse",
         "groups": "groups, group, группы, группа, gruppen, gruppe",
+        "team": "team, teams, department, команда, отдел, подразделение, abteilung",
         "blocked": "blocked, disabled, inactive, заблокирован, заблокирована, блокировка, gesperrt, blockiert",
         "active": "active, enabled, активен, активный, aktiv",
         "status": _STATUS,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import context, hints, render
+from deskraft.client.cli.commands.accounts import personal_invitations
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -97,6 +98,10 @@ def invitation() -> None:
       deskraft invitation add --days 7
       deskraft invitation add --mail ada@example.com --group founders
     """
+
+
+invitation.add_command(personal_invitations.send)
+invitation.add_command(personal_invitations.accept)
 
 
 @invitation.command()

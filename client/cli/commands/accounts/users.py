@@ -103,6 +103,7 @@ def list_users(search: str, role: str | None, blocked: bool | None) -> None:
 
 def _state(profile: Profile) -> str:
     states = ["blocked"] if profile.blocked_at else []
+    states += [] if profile.joined else ["invited" if profile.invitation else "not invited"]
     states += ["has to change the password"] if profile.password_change_needed else []
     states += [f"staff of {', '.join(profile.staff_of)}"] if profile.staff_of else []
     states += [f"in {', '.join(each.name for each in profile.groups)}"] if profile.groups else []

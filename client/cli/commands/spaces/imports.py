@@ -11,6 +11,7 @@ import click
 import msgspec
 
 from deskraft.client.cli import completion, context, terminal
+from deskraft.client.cli.commands.accounts import personal_invitations
 from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.cli.commands.spaces.consent import carry_out, changing
 from deskraft.client.cli.commands.spaces.consent import explain as explain_change
@@ -42,15 +43,27 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     "--history", is_flag=True, help="Also import past bookings. No notifications are sent for them."
 )
 @click.option("--paid", is_flag=True, help="The bookings are paid for already, and spend no passes.")
+@click.option(
+    "--create-groups/--no-create-groups",
+    default=None,
+    help="Create the missing groups of people. By default: those of a column Team.",
+)
+@click.option("--invite", is_flag=True, help="Then invite everyone who has not joined and has no invitation.")
+@personal_invitations.sending_options
 @table_reading.reading_options
 @context.writing
 def import_(
+    *,
     what: Literal["people", "seats", "bookings", "assignments", "passes"],
     file: Path,
     space_id: str | None,
     dry_run: bool,
     history: bool,
     paid: bool,
+    create_groups: bool | None,
+    invite: bool,
+    language: str,
+    links_file: Path | None,
     **given: Any,
 ) -> None:
     """Import people, seats, bookings and more from CSV or .xlsx.
@@ -58,11 +71,12 @@ def import_(
     For administrators. Nothing is imported unless every row is valid. It takes what `deskraft export --table` writes, what LibreBooking
     and MRBS export, and your own tables with headings in English, Russian or German, with up to 250,000 rows.
     To import a file again is harmless, and resumes an import that was interrupted.
-    People get no password: `deskraft user reset LOGIN` makes one. An import never makes an administrator or staff.
+    People need a login or an email address, and choose a password by their invitation. An import never makes an administrator or staff.
 
     \b
     Examples:
       deskraft import people members.xlsx --dry-run
+      deskraft import people members.xlsx --invite --links links.csv
       deskraft import seats resources.csv --space hq --column Wing=zone
       deskraft import bookings reservations.csv --space hq --date-order dmy
       deskraft import bookings mrbs-report.csv --space hq --history
@@ -71,6 +85,10 @@ def import_(
         raise click.UsageError("--history applies only to bookings")
     if paid and what != "bookings":
         raise click.UsageError("--paid applies only to bookings")
+    if what != "people" and (invite or create_groups is not None):
+        raise click.UsageError("--invite and --create-groups apply only to people")
+    if links_file is not None and not invite:
+        raise click.UsageError("--links needs --invite")
     data, options = table_reading.read_file(file), table_reading.read_options(given)
 
     async def work(client: Client) -> Imported:
@@ -86,6 +104,7 @@ def import_(
                 history=history,
                 paid=paid,
                 progress=bar.show,
+                create_groups=create_groups,
             )
 
     async def attempt(client: Client) -> Imported | Refused:
@@ -103,7 +122,16 @@ def import_(
             break
         options = table_reading.prompt_for_answers(lines, options)
     table_reading.report(found)
-    context.show(found, *table_reading.summary(found))
+    summary = table_reading.summary(found)
+    if invite and not dry_run:
+        invitations = context.run(lambda client: client.people.invite_people(language=language), explain)
+        summary += personal_invitations.report(invitations, links_file)
+        context.show(msgspec.structs.asdict(found) | {"invitations": invitations}, *summary)
+        return
+    hint = (
+        "To invite them: deskraft invitation send" if what == "people" and found.added and not dry_run else ""
+    )
+    context.show(found, *summary, hint=hint)
     if found.lines:
         sys.exit(context.EXIT_REFUSED)
 

@@ -25,6 +25,7 @@ _NEXT = {
     "ambiguous-date": "State the order with --date-order dmy or --date-order mdy.",
     "mixed-dates": "Check the dates. To import them as they are, add --date-order dmy or --date-order mdy.",
     "wrong-encoding": "Or name its encoding with --encoding.",
+    "unknown-group": "For people, --create-groups creates the missing groups.",
     "unknown-space": "Choose the space with --space ID.",
     "no-pass": "If the bookings are paid for already, add --paid.",
     "unknown-status": "To leave the column out: --column HEADING=",
@@ -143,6 +144,8 @@ def summary(found: ImportView) -> list[str]:
     messages = [
         f"{found.added} {would}added, {found.changed} {would}changed, {found.unchanged} there already."
     ]
+    if found.new_groups:
+        messages.append(f"New groups: {', '.join(found.new_groups)}.")
     if found.skipped:
         messages.append(f"{found.skipped} {would}skipped.")
     if any(each.reason == "past" for each in found.preview):

@@ -23,6 +23,11 @@ from deskraft.statemachine.accounts.factors import model as factors
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.login_throttle.model import CountLogIns
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    PersonalLink,
+)
 from deskraft.statemachine.accounts.registration import model as registration
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.security_log import model as security_log
@@ -61,6 +66,7 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.calendars.model import CloseCalendar, OpenCalendar
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
+from deskraft.statemachine.versions import SINCE
 from scripts.tools.benchmarks.worst.accounts import PROVIDER, RECOVERY_HASHES, favourites
 from scripts.tools.benchmarks.worst.office import (
     ADMIN,
@@ -181,7 +187,35 @@ def _follow(office: Office) -> Command:
 def _import_people(office: Office) -> Command:
     names = (f"new{number}" for number in range(office.size.request(limits.MAX_IMPORTED)))
     groups = tuple(sorted(office.groups[2 : 2 + limits.MAX_GROUPS_PER_USER]))
-    return ImportPeople(tuple(NewPerson(name, name, name, groups, True, name) for name in names))
+    domain = "@example.com" if office.state.version >= SINCE["NewPerson.address"] else ""
+    return ImportPeople(
+        tuple(NewPerson(name, name, name, groups, True, name, domain and name + domain) for name in names)
+    )
+
+
+@command(InvitePeople)
+def _invite_people(office: Office) -> Command:
+    """Everyone is mailed, in place of an earlier invitation."""
+    names = [f"new{number}" for number in range(office.size.request(limits.MAX_IMPORTED))]
+    office.prepare(
+        ImportPeople(tuple(NewPerson(name, name, name, address=f"{name}@example.com") for name in names))
+    )
+    for invitation_id in list(office.state.registration.invitations)[: len(names)]:
+        office.state.registration.drop(invitation_id)
+
+    def invitations(batch_id: str) -> InvitePeople:
+        links = tuple(PersonalLink(name, secret_hash(batch_id + name)) for name in names)
+        return InvitePeople(batch_id, links, DAY_MS, by_mail=True, language="en")
+
+    office.prepare(invitations("first"))
+    return invitations("second")
+
+
+@command(AcceptInvitation)
+def _accept_invitation(office: Office) -> Command:
+    office.prepare(ImportPeople((NewPerson("new", "new", "new", address="new@example.com"),)))
+    office.prepare(InvitePeople("new", (PersonalLink("new", NEW_HASH),), DAY_MS, by_mail=True, language="en"))
+    return AcceptInvitation(NEW_HASH, "new")
 
 
 @command(FinishReset)

@@ -1,0 +1,209 @@
+"""Invitations into accounts that exist already: an administrator invites imported people, and each chooses a password by their link."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from aiohttp import web
+from msgspec import Meta
+
+from deskraft.api.accounts.registration import DAY_MS, join_url
+from deskraft.api.accounts.sessions.routes import names_here
+from deskraft.api.auth.handlers import require_admin, submit
+from deskraft.api.auth.password_hashing import source_of
+from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.local_time import instant_of_ms
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.bodies import MAX_SECRET_CHARACTERS, Body, Name
+from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.serializers import user_view
+from deskraft.api.delivery.notifications.routes import sends_mail
+from deskraft.node.config.derived_secrets import hash_of
+from deskraft.statemachine.accounts.personal_invitations import rules
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    PersonalLink,
+    invitation_id,
+)
+from deskraft.statemachine.accounts.registration.model import Invitation
+from deskraft.statemachine.accounts.registration.rules import check_registration
+from deskraft.statemachine.accounts.users.model import User
+from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.statemachine.delivery.notifications.model import Language
+from deskraft.statemachine.limits import MAX_IMPORTED, MAX_INVITATION_MS
+from deskraft.statemachine.state import State
+from deskraft.wire.accounts import (
+    InvitedAccountView,
+    PersonalInvitationsView,
+    PersonalInvitationView,
+    UserView,
+)
+
+USERS_A_TURN = 1_000  # that are scanned in one turn of the event loop
+
+
+class InvitePeopleBody(Body, frozen=True, omit_defaults=True):
+    """Whom to invite into their accounts; the body may be left out."""
+
+    user_ids: Annotated[
+        Annotated[tuple[Name, ...], Meta(min_length=1, max_length=MAX_IMPORTED)] | None,
+        Meta(description="By default, everyone who has not joined and has no valid invitation."),
+    ] = None
+    again: Annotated[bool, Meta(description="Without `user_ids`: also those who have one.")] = False
+    by_mail: Annotated[bool, Meta(description="False: return links even where mail could be sent.")] = True
+    language: Annotated[Language, Meta(description="Of the mails.")] = "en"
+    expires_in_days: Annotated[int, Meta(ge=1, le=MAX_INVITATION_MS // DAY_MS)] = 14
+
+
+class InvitationCodeBody(Body, frozen=True):
+    """The code of an invitation."""
+
+    code: Annotated[str, Meta(max_length=MAX_SECRET_CHARACTERS)]
+
+
+class AcceptInvitationBody(InvitationCodeBody, frozen=True):
+    """The code of a personal invitation, and the account's first password."""
+
+    password: Annotated[str, Meta(description="8 to 128 characters, not a common one.")]
+
+
+ROUTES = Routes()
+_EXAMPLE_CODE = "NgOBUy2AbRAPosHxUuNyXo7cWpA1qgTfEd2Kb9RsLmZ"
+
+
+@ROUTES.post(
+    "/api/v1/admin/invitations/people",
+    "Invite people who have not joined",
+    {200: PersonalInvitationsView},
+    body=InvitePeopleBody,
+    body_optional=True,
+    problems=("forbidden", "user-not-found", "passwords-off", "too-many-invitations", "no-room"),
+    step_up="log",
+    example={"language": "en"},
+)
+async def invite_people(context: RequestContext, body: InvitePeopleBody) -> web.Response:
+    """Each gets a link that sets the first password of their account, and that replaces their earlier one. It is mailed where possible,
+    at most five times a day; otherwise the response has it. People who have joined or are blocked are left out.
+    One call invites up to 1,000: while `remaining` is not 0, repeat it without `again`.
+    """
+    state, _user = await require_admin(context)
+    services = context.services
+    for user_id in body.user_ids or ():
+        if user_id not in state.accounts.users or is_erased(state.accounts.users[user_id]):
+            raise ApiError("user-not-found")
+    user_ids = list(dict.fromkeys(body.user_ids or await _waiting(state, again=body.again)))
+    batch_id = uuid7(services.replica.now_ms())
+    links = tuple(
+        PersonalLink(user_id, hash_of(services.invitation_secrets.new(invitation_id(batch_id, number))))
+        for number, user_id in enumerate(user_ids[:MAX_IMPORTED])
+    )
+    by_mail = body.by_mail and sends_mail(state)
+    outcome = await submit(
+        context, InvitePeople(batch_id, links, body.expires_in_days * DAY_MS, by_mail, body.language), body
+    )
+    state, first = services.replica.state, outcome.result
+    batch = _batch_of(state, first) if isinstance(first, Invitation) else []
+    items = [_view(context, state, invitation) async for invitation in paced(batch)]
+    remaining = 0 if body.user_ids else len(await _waiting(state, again=False))
+    return json_response(PersonalInvitationsView(items, remaining), outcome.index)
+
+
+async def _waiting(state: State, *, again: bool) -> list[str]:
+    """Who can be invited: first those without a valid invitation, then, with `again`, the others by the age of theirs."""
+    uninvited: list[str] = []
+    invited: list[Invitation] = []
+    ids = state.accounts.user_ids
+    async for position in paced(range(0, len(ids), USERS_A_TURN), 1):
+        for user_id in ids.slice(position, USERS_A_TURN):
+            if invitation := rules.open_invitation(state, user_id):
+                invited.append(invitation)
+            elif rules.can_be_invited(state, user_id):
+                uninvited.append(user_id)
+    invited.sort(key=lambda invitation: invitation.created_at_ms)
+    return uninvited + [invitation.user_id for invitation in invited if again]
+
+
+def _batch_of(state: State, first: Invitation) -> list[Invitation]:
+    """What is left of the invitations of one command. A repeated request finds them from its first outcome."""
+    batch_id = first.id.rpartition("-")[0]
+    ids = (invitation_id(batch_id, number) for number in range(MAX_IMPORTED))
+    return list(filter(None, map(state.registration.invitations.get, ids)))
+
+
+def _view(context: RequestContext, state: State, invitation: Invitation) -> PersonalInvitationView:
+    user = state.accounts.users[invitation.user_id]
+    # A mailed code is shown only to its recipient, because using it confirms the address.
+    code = None if invitation.address else context.services.invitation_secrets.of(invitation)
+    return PersonalInvitationView(
+        user_id=user.id,
+        login=user.login,
+        display_name=user.display_name or None,
+        email=state.notifications.imported_address(user.id) or None,
+        mailed=bool(invitation.address),
+        code=code,
+        url=join_url(context, code),
+        expires_at=instant_of_ms(invitation.expires_at_ms),
+    )
+
+
+@ROUTES.post(
+    "/api/v1/auth/invitation/check",
+    "Check an invitation",
+    {200: InvitedAccountView},
+    access="public",
+    body=InvitationCodeBody,
+    problems=("invitation-ended", "registration-closed"),
+    example={"code": _EXAMPLE_CODE},
+)
+async def check(context: RequestContext, body: InvitationCodeBody) -> web.Response:
+    """Names the account that a personal invitation opens. With any other invitation, register. It changes nothing."""
+    state, secret_hash = await context.read_state(), hash_of(body.code.strip())
+    invitation = rules.find(state, secret_hash)
+    if invitation is None:
+        if state.registration.find(secret_hash) is None:
+            raise ApiError("invitation-ended")
+        if (violation := check_registration(state, secret_hash)) is not None:
+            raise ApiError(violation)
+        return json_response(InvitedAccountView(None, None, None), context.index)
+    user = state.accounts.users[invitation.user_id]
+    address = state.notifications.imported_address(user.id)
+    return json_response(
+        InvitedAccountView(user.login, user.display_name or None, address or None), context.index
+    )
+
+
+@ROUTES.post(
+    "/api/v1/auth/invitation/accept",
+    "Accept a personal invitation",
+    {200: UserView},
+    access="public",
+    body=AcceptInvitationBody,
+    problems=("invitation-ended", "passwords-off", "weak-password"),
+    example={"code": _EXAMPLE_CODE, "password": "a long pass phrase"},
+)
+async def accept(context: RequestContext, body: AcceptInvitationBody) -> web.Response:
+    """Sets the account's first password. Log in next."""
+    services, key = context.services, context.idempotency_key()
+    secret_hash = hash_of(body.code.strip())
+    scope, password_hash = f"invitation:{secret_hash.hex()}", ""
+    state = await context.read_state()
+    if key is None or state.outcome_of(scope, key) is None:
+        invitation = rules.find(state, secret_hash)
+        if invitation is None:
+            raise ApiError("invitation-ended")
+        login, source = state.accounts.users[invitation.user_id].login, source_of(context.client.address)
+        await services.passwords.refuse_weak(
+            body.password, login, names_here(context, state), context.remaining_seconds(), source
+        )
+        password_hash = await services.passwords.hash(body.password, context.remaining_seconds(), source)
+    outcome = await context.execute(
+        AcceptInvitation(secret_hash, password_hash), scope=scope, key=key, body=body, session_id=""
+    )
+    if not outcome.ok:
+        raise ApiError(outcome.code)
+    assert isinstance(outcome.result, User)
+    return json_response(user_view(outcome.result), outcome.index)

@@ -1,0 +1,31 @@
+"""Logins for the rows of a staff list that has none."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from itertools import count
+
+from anyascii import anyascii
+
+from deskraft.api.auth.login_names import MAX_CHARACTERS, MIN_CHARACTERS
+
+_NUMBER_CHARACTERS = 7  # left free for the number that makes a login unique
+
+
+def proposed_logins(address: str, name: str) -> Iterator[str]:
+    """Valid logins without end, best first: `ada.lovelace`, `ada.lovelace2` and so on, from the address or else from the name.
+
+    The domain stays out, because colleagues see logins but not addresses.
+    """
+    stems = (_stem(address.partition("@")[0]), _stem(name))
+    stem = next((stem for stem in stems if len(stem) >= MIN_CHARACTERS), "member")
+    yield stem
+    separator = "-" if stem[-1].isdigit() else ""
+    for number in count(2):
+        yield f"{stem}{separator}{number}"
+
+
+def _stem(text: str) -> str:
+    words = re.sub(r"[^a-z0-9._+ -]", "", anyascii(text).lower()).split()
+    return ".".join(words)[: MAX_CHARACTERS - _NUMBER_CHARACTERS]

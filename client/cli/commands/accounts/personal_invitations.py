@@ -1,0 +1,125 @@
+"""`deskraft invitation send` and `accept`: how imported people get into their accounts."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+
+from deskraft.client.cli import context, hints, render
+from deskraft.client.private_files import write_private
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.client.accounts import PersonalInvitation
+    from deskraft.client.models import User
+
+AnyCommand = TypeVar("AnyCommand", bound=Callable[..., Any])
+
+_FORMULA = re.compile(r"""(^|[,;\t\r\n])(?=[\s"']*+[=+\-@＝＋－＠])""")  # as in api/core/spreadsheet.py
+
+
+def sending_options(command: AnyCommand) -> AnyCommand:
+    """Give a command the options `language` and `links_file`."""
+    command = click.option(
+        "--links",
+        "links_file",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help="Write the links that are not mailed to this CSV file, instead of printing them.",
+    )(command)
+    return click.option(
+        "--language",
+        type=click.Choice(["en", "ru"]),
+        default="en",
+        show_default=True,
+        help="Language of the invitation emails.",
+    )(command)
+
+
+@click.command()
+@click.argument("people", nargs=-1, metavar="[LOGIN]...")
+@click.option("--again", is_flag=True, help="Also those whose invitation is still valid; that one ends.")
+@click.option("--no-mail", is_flag=True, help="Give links even where mail could be sent.")
+@click.option(
+    "--days", type=click.IntRange(1, 90), default=14, show_default=True, help="How long links work."
+)
+@sending_options
+@context.writing
+def send(
+    *, people: tuple[str, ...], again: bool, no_mail: bool, days: int, language: str, links_file: Path | None
+) -> None:
+    """Invite imported people who have not joined yet.
+
+    Each gets a personal link to choose a password: by mail, or else from you. Without a LOGIN, everyone who has no valid invitation.
+
+    \b
+    Examples:
+      deskraft invitation send
+      deskraft invitation send --again --links links.csv
+      deskraft invitation send ada.lovelace
+    """
+
+    async def work(client: Client) -> list[PersonalInvitation]:
+        user_ids = [await client.people.find(who) for who in people] or None
+        return await client.people.invite_people(
+            user_ids, again=again, by_mail=not no_mail, language=language, expires_in_days=days
+        )
+
+    invitations = context.run(work, explain=hints.advise)
+    context.show({"items": invitations}, *report(invitations, links_file))
+
+
+def report(invitations: list[PersonalInvitation], links_file: Path | None) -> list[str]:
+    """What to print about new invitations. Writes the file of links, if one is named."""
+    if not invitations:
+        return ["No one was invited: they have joined, are blocked, or have a valid invitation."]
+    unmailed = [invitation for invitation in invitations if not invitation.mailed]
+    lines = [f"{len(invitations) - len(unmailed)} invited by mail."] if unmailed != invitations else []
+    if unmailed and links_file is not None:
+        try:
+            write_private(links_file, _sheet(unmailed))
+        except OSError as error:
+            context.fail(
+                f"{links_file}: cannot be written: {error.strerror}. For new links: deskraft invitation send --again"
+            )
+        lines.append(f"{len(unmailed)} personal links are in {links_file}. Give each person theirs.")
+    elif unmailed:
+        lines += ["Give each person their link:", *(f"  {link.login}  {link.url}" for link in unmailed)]
+    return [*lines, f"The links work until {render.utc(invitations[0].expires_at)} UTC."]
+
+
+def _sheet(invitations: list[PersonalInvitation]) -> bytes:
+    text = io.StringIO()
+    writer = csv.writer(text)
+    writer.writerow(("name", "email", "login", "link", "expires_at"))
+    for link in invitations:
+        cells = link.display_name, link.email, link.login, link.url, link.expires_at.isoformat()
+        writer.writerow([_FORMULA.sub(r"\1'", cell or "") for cell in cells])
+    return text.getvalue().encode("utf-8-sig")  # Excel needs the mark
+
+
+@click.command()
+@click.argument("code")
+@context.writing
+def accept(code: str) -> None:
+    """Choose the first password of your account.
+
+    CODE is that of your personal invitation, or the whole link. Asks for a password, or takes it from DESKRAFT_PASSWORD.
+
+    \b
+    Example:
+      deskraft invitation accept NgOBUy2AbRAPos
+    """
+    code = code.rpartition("invitation=")[2]
+    if context.run(lambda client: client.check_invitation(code), explain=hints.advise).login is None:
+        context.fail(
+            f"This invitation is for a new account. Run: deskraft register LOGIN --invitation={code}"
+        )
+    password = context.password(confirm=True)
+    user: User = context.run(lambda client: client.accept_invitation(code, password), explain=hints.advise)
+    context.show(user, f"Password set. Log in with: deskraft login {user.login}{context.server_option()}")

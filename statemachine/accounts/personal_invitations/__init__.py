@@ -1,0 +1,1 @@
+"""Invitations into accounts that exist already, such as imported ones."""

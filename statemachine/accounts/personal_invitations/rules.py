@@ -1,0 +1,155 @@
+"""The rules of personal invitations: a link lets the owner of an imported account choose its first password.
+
+An account has at most one, so inviting again voids the earlier link. It ends as a reset link does (`revocation/model.py`), and also as the
+other invitations of its maker do. It never opens an account that its owner has joined, and it works whatever the registration rule is.
+
+A mailed link proves access to the mailbox, so using it confirms the address. A link that an administrator passes on does not.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.accounts.audit import rules as audit
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    invitation_id,
+)
+from deskraft.statemachine.accounts.registration import rules as registration
+from deskraft.statemachine.accounts.registration.model import Invitation, Invited
+from deskraft.statemachine.accounts.users import rules as users
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.delivery.notifications.model import AddressConfirmed
+from deskraft.statemachine.limits import (
+    MAX_CODES_PER_ADDRESS,
+    MAX_IMPORTED,
+    MAX_INVITATION_MS,
+    MAX_INVITATIONS,
+)
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.registry import rule
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+from deskraft.statemachine.validation import is_text
+
+LINK_WORK = 15  # of checking one link and replacing the earlier invitation
+
+
+def has_joined(tables: Tables, user_id: str) -> bool:
+    """Whether an account has, or needs, no invitation: it has some way to log in, or is a service account or erased."""
+    accounts = tables.accounts
+    return (
+        accounts.users[user_id].password_hash != NO_PASSWORD
+        or user_id in accounts.services
+        or user_id in accounts.factors
+        or user_id in tables.sso.by_user
+    )
+
+
+def can_be_invited(tables: Tables, user_id: str) -> bool:
+    """Whether the account exists, is not blocked, and has not been joined."""
+    return (
+        user_id in tables.accounts.users
+        and not has_joined(tables, user_id)
+        and not users.is_blocked(tables, user_id)
+    )
+
+
+def open_invitation(tables: Tables, user_id: str) -> Invitation | None:
+    """The invitation into an account, if it has one that works."""
+    store = tables.registration
+    invitation = store.invitations.get(store.by_account.get(user_id, ""))
+    works = invitation and registration.is_good(tables, invitation) and can_be_invited(tables, user_id)
+    return invitation if works else None
+
+
+def find(tables: Tables, secret_hash: bytes) -> Invitation | None:
+    """The personal invitation with this secret, if it works."""
+    invitation = tables.registration.find(secret_hash)
+    return None if invitation is None else open_invitation(tables, invitation.user_id)
+
+
+# Needs a step-up as a password reset does: the link opens another person's account.
+@rule(InvitePeople, admin=True, by_token=True, step_up=True, bulk=True)
+def invite_people(
+    tables: Tables, context: ApplyContext, envelope: Envelope, command: InvitePeople
+) -> Outcome:
+    """Give each person a new invitation. The result is the first one, if any."""
+    store, actor_id = tables.registration, tables.accounts.sessions[envelope.session_id].user_id
+    if len(command.links) > MAX_IMPORTED or not 0 < command.lifetime_ms <= MAX_INVITATION_MS:
+        return context.refuse("malformed")
+    context.work += LINK_WORK * len(command.links)
+    links = {invitation_id(command.batch_id, number): link for number, link in enumerate(command.links)}
+    if (
+        not all(registration.is_new(tables, link_id, link.secret_hash) for link_id, link in links.items())
+        or len({link.secret_hash for link in command.links}) < len(links)
+        or len({link.user_id for link in command.links}) < len(links)
+    ):
+        return context.refuse("malformed")
+    if tables.sso.break_glass:
+        return context.refuse("passwords-off")
+    links = {link_id: link for link_id, link in links.items() if can_be_invited(tables, link.user_id)}
+    added = sum(link.user_id not in store.by_account for link in links.values())
+    if len(store.invitations) + added > MAX_INVITATIONS:
+        return context.refuse("too-many-invitations")
+    position = len(context.events)
+    if not links:
+        return Outcome("ok", context.index, position)
+    now_ms = context.now_ms
+    for link_id, link in links.items():
+        address = _claim_mail(tables, link.user_id, now_ms) if command.by_mail else ""
+        store.drop_of_account(link.user_id)
+        store.put(
+            Invitation(
+                link_id, link.secret_hash, actor_id, "user", (), 1, address, command.language,
+                now_ms, now_ms + command.lifetime_ms, context.revision, user_id=link.user_id,
+            )
+        )  # fmt: skip
+        context.record(Invited(link_id, actor_id, now_ms))
+    first = store.invitations[next(iter(links))]
+    subject = first.user_id if len(links) == 1 else ""
+    audit.record(tables, context.index, position, actor_id, "people-invited", subject, f"×{len(links)}")
+    return Outcome("ok", context.index, position, first)
+
+
+def _claim_mail(tables: Tables, user_id: str, now_ms: int) -> str:
+    """Count a mail to the account's address and return that. Empty if there is none, its owner opted out, or the day's mails are spent."""
+    address, counter = tables.notifications.imported_address(user_id), f"invite {user_id}"
+    if (
+        not address
+        or address_consent.has_declined(tables, address)
+        or address_consent.spent_until_ms(tables, counter, MAX_CODES_PER_ADDRESS, now_ms)
+    ):
+        return ""
+    address_consent.count_key(tables, counter, now_ms)
+    return address
+
+
+@rule(AcceptInvitation, session=False, grows=False)
+def accept_invitation(
+    tables: Tables, context: ApplyContext, _envelope: Envelope, command: AcceptInvitation
+) -> Outcome:
+    """Set the first password, which uses the invitation up. The result is the user."""
+    if not is_text(command.password_hash):
+        return context.refuse("malformed")
+    invitation = find(tables, command.secret_hash)
+    if invitation is None:
+        return context.refuse("invitation-ended")
+    if tables.sso.break_glass:
+        return context.refuse("passwords-off")
+    user_id = invitation.user_id
+    users.recover(tables, context, user_id, command.password_hash)
+    # Before the address is confirmed, so that it gets no warning about a changed password.
+    position = context.record(PasswordChanged(user_id, context.now_ms))
+    if invitation.address and invitation.address == tables.notifications.imported_address(user_id):
+        settings = tables.notifications.settings[user_id]
+        tables.notifications.put_settings(
+            replace(settings, confirmed=True, language=invitation.language, revision=context.revision)
+        )
+        context.record(AddressConfirmed(user_id, context.now_ms))
+    audit.record(
+        tables, context.index, position, invitation.by_user_id, "invitation-used", user_id, invitation.id
+    )
+    return Outcome("ok", context.index, position, tables.accounts.users[user_id])

@@ -1,0 +1,237 @@
+"""From a staff list to people who log in: the import, personal invitations, and the address as a login."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from deskraft.api.app import SERVICES
+from deskraft.statemachine.accounts.password_recovery.model import AskReset
+from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS
+from scripts.tools.model.derived import differences
+from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.test_invitations import sends_mail, set_to
+from tests.api.test_password_recovery import reached
+
+IMPORT, INVITE, USERS = "/api/v1/admin/import", "/api/v1/admin/invitations/people", "/api/v1/admin/users"
+CHECK, ACCEPT, LOGIN = "/api/v1/auth/invitation/check", "/api/v1/auth/invitation/accept", "/api/v1/auth/login"
+STAFF = (
+    "First name,Last name,Email,Team\n"
+    "Ada,Lovelace,Ada.Lovelace@example.com,Research\n"
+    "Олег,Титов,oleg@example.com,Отдел продаж\n"
+    "Jo,March,jo@example.com,research\n"
+)
+ADA = "ada.lovelace@example.com"
+OTHER_PASSWORD = "a quite different phrase"
+
+
+async def post(node: Node, path: str, body: dict[str, Any], token: str | None = None, **headers: str) -> Any:
+    response = await node.post(path, body, token, **headers)
+    assert response.status == 200, await response.text()
+    return await response.json()
+
+
+async def import_people(node: Node, admin: str, csv: str = STAFF, query: str = "", **terms: Any) -> Any:
+    return await post(node, IMPORT + query, {"what": "people", "csv": csv, **terms}, admin)
+
+
+async def people(node: Node, admin: str, query: str = "") -> dict[str, Any]:
+    items = (await (await node.get(USERS + query, admin)).json())["items"]
+    return {person["login"]: person for person in items if person["role"] != "admin"}
+
+
+async def invite(node: Node, admin: str, **terms: Any) -> dict[str, Any]:
+    return {item["login"]: item for item in (await post(node, INVITE, terms, admin))["items"]}
+
+
+async def ada_joins(node: Node, admin: str) -> None:
+    await import_people(node, admin)
+    code = (await invite(node, admin))["ada.lovelace"]["code"]
+    await post(node, ACCEPT, {"code": code, "password": PASSWORD})
+
+
+async def log_in(node: Node, name: str, password: str = PASSWORD) -> str | int:
+    """The login of the account that was opened, or the status of the failure."""
+    response = await node.post(LOGIN, {"login": name, "password": password})
+    if response.status != 200:
+        return response.status
+    me = await node.get("/api/v1/me", (await response.json())["access_token"])
+    return str((await me.json())["login"])
+
+
+async def test_a_staff_list_is_imported_as_it_is_and_only_once(node: Node) -> None:
+    admin = await node.admin()
+    preview = await import_people(node, admin, query="?dry_run=true")
+    assert (preview["new_groups"], preview["warnings"]) == (["Research", "Отдел продаж"], [])
+    assert not node.replica.state.accounts.groups
+    assert (await import_people(node, admin))["added"] == 3
+    assert {
+        login: (person["display_name"], person["email"], person["groups"][0]["id"], person["joined"])
+        for login, person in (await people(node, admin)).items()
+    } == {
+        "ada.lovelace": ("Ada Lovelace", "Ada.Lovelace@example.com", "research", False),
+        "oleg": ("Олег Титов", "oleg@example.com", "otdel-prodazh", False),
+        "jo.march": ("Jo March", "jo@example.com", "research", False),
+    }
+    again = await import_people(node, admin)
+    assert (again["unchanged"], again["new_groups"], again["warnings"]) == (3, [], [])
+    assert differences(node.replica.state) == []
+
+
+async def test_a_proposed_login_never_takes_another_account(node: Node) -> None:
+    admin = await node.admin()
+    await node.register("ada")
+    await reached(node, "bob")
+    admin = await node.admin()
+    table = "Name,Email\nAda A,ada@a.example\nAda B,Ada B <ada@b.example>\nBob,BOB@example.org\nNo Address,\n"
+    result = await import_people(node, admin, table)
+    assert [line["value"] for line in result["warnings"] if line["code"] == "login-numbered"] == [
+        "ada2",
+        "ada3",
+    ]
+    assert {login: person["email"] for login, person in (await people(node, admin)).items()} == {
+        "ada": None,
+        "bob": None,  # he entered it himself, so it stays private
+        "ada2": "ada@a.example",
+        "ada3": "ada@b.example",
+        "no.address": None,
+    }
+    assert (await import_people(node, admin, table))["unchanged"] == 4
+
+
+@pytest.mark.parametrize(
+    ("table", "errors", "warnings"),
+    [
+        ("Name,Email\nAda,ada at example.com", ["invalid-email"], []),
+        ("Name,Email\nAda,a@example.com\nBob,A@example.com", ["person-twice"], []),
+        ("login,email\nada,none", [], ["invalid-email"]),
+        ("login,email\nada,a@example.com\nbob,a@example.com", [], ["email-taken"]),
+        ("email,groups\nada@example.com,Sales", ["unknown-group"], []),
+    ],
+)
+async def test_wrong_cells_are_named(node: Node, table: str, errors: list[str], warnings: list[str]) -> None:
+    result = await import_people(node, await node.admin(), table, "?dry_run=true")
+    assert [[line["code"] for line in result[key]] for key in ("lines", "warnings")] == [errors, warnings]
+
+
+async def test_creating_groups_is_a_choice(node: Node) -> None:
+    admin = await node.admin()
+    result = await import_people(node, admin, create_groups=False)
+    assert [(line["code"], line["column"]) for line in result["warnings"]] == [("cells-ignored", "Team")]
+    await import_people(node, admin, "login,groups\neve,Sales", create_groups=True)
+    assert list(node.replica.state.accounts.groups) == ["sales"]
+
+
+async def test_a_link_sets_the_first_password_once(node: Node) -> None:
+    admin = await node.admin()
+    await import_people(node, admin)
+    await set_to(node, admin, registration="closed")
+    first = await post(node, INVITE, {}, admin, Idempotency_Key="k")
+    assert await post(node, INVITE, {}, admin, Idempotency_Key="k") == first
+    assert (len(first["items"]), first["remaining"], await invite(node, admin)) == (3, 0, {})
+    link = first["items"][0]
+    assert link["url"].endswith(f"/#/join?invitation={link['code']}")
+    assert (await post(node, CHECK, {"code": link["code"]}))["login"] == "ada.lovelace"
+    await expect_problem(
+        await node.post(ACCEPT, {"code": link["code"], "password": "ada"}), 422, "weak-password"
+    )
+    body = {"code": link["code"], "password": PASSWORD}
+    for _ in range(2):
+        assert (await post(node, ACCEPT, body, Idempotency_Key="a"))["login"] == "ada.lovelace"
+    await expect_problem(await node.post(ACCEPT, body), 403, "invitation-ended")
+    assert [await log_in(node, name) for name in ("ada.lovelace", f" {ADA.upper()}")] == ["ada.lovelace"] * 2
+    assert not node.replica.state.notifications.settings[link["user_id"]].confirmed
+    assert list(await people(node, admin, "?joined=no")) == ["oleg", "jo.march"]
+    assert await invite(node, admin, user_ids=[link["user_id"]]) == {}
+    assert list(await invite(node, admin, again=True)) == ["oleg", "jo.march"]
+    assert differences(node.replica.state) == []
+
+
+@pytest.mark.parametrize(
+    "cause", ["again", "block", "reset-password", "address", "delete", "time", "withdraw"]
+)
+async def test_what_ends_a_link(node: Node, cause: str) -> None:
+    admin = await node.admin()
+    await import_people(node, admin)
+    link = (await invite(node, admin))["oleg"]
+    path = f"{USERS}/{link['user_id']}"
+    if cause == "again":
+        await invite(node, admin, user_ids=[link["user_id"]])
+    elif cause == "address":
+        assert (await import_people(node, admin, "login,email\noleg,titov@example.com"))["changed"] == 1
+    elif cause == "delete":
+        await node.delete(path, admin)
+    elif cause == "time":
+        node.replica.advance(14 * 24 * 3600 + 1)
+    elif cause == "withdraw":
+        invitation_id = (await people(node, admin))["oleg"]["invitation"]["id"]
+        await node.delete(f"/api/v1/admin/invitations/{invitation_id}", admin)
+    else:
+        await node.post(f"{path}/{cause}", {}, admin)
+        await node.post(f"{path}/unblock", {}, admin)
+    response = await node.post(ACCEPT, {"code": link["code"], "password": PASSWORD})
+    await expect_problem(response, 403, "invitation-ended")
+
+
+async def test_the_two_kinds_of_invitation_do_not_mix(node: Node) -> None:
+    admin = await node.admin()
+    await import_people(node, admin)
+    personal = (await invite(node, admin))["oleg"]["code"]
+    general = (await (await node.post("/api/v1/admin/invitations", {}, admin)).json())["code"]
+    assert (await post(node, CHECK, {"code": general}))["login"] is None
+    await expect_problem(
+        await node.post(ACCEPT, {"code": general, "password": PASSWORD}), 403, "invitation-ended"
+    )
+    body = {"login": "eve", "password": PASSWORD, "invitation": personal}
+    await expect_problem(await node.post("/api/v1/auth/register", body), 403, "invitation-ended")
+    await expect_problem(await node.post(INVITE, {}, await node.user("eve")), 403, "forbidden")
+
+
+async def test_a_mailed_link_is_not_shown_and_confirms_the_address(node: Node) -> None:
+    admin = await node.admin()
+    await sends_mail(node)
+    await import_people(node, admin, STAFF + "No,Address,,\n")
+    links = await invite(node, admin)
+    assert [(link["mailed"], link["url"] is None) for link in links.values()] == [(True, True)] * 3 + [
+        (False, False)
+    ]
+    for _ in range(MAX_CODES_PER_ADDRESS):
+        last = (await invite(node, admin, user_ids=[links["oleg"]["user_id"]]))["oleg"]
+    assert (last["mailed"], last["url"] is None) == (False, False)
+    ada = (await people(node, admin))["ada.lovelace"]
+    code = node.client.app[SERVICES].invitation_secrets.new(ada["invitation"]["id"])
+    await post(node, ACCEPT, {"code": code, "password": PASSWORD})
+    await node.post("/api/v1/auth/reset", {"login": ADA})
+    assert isinstance(node.replica.commands[-1], AskReset)
+    assert ada["id"] in node.replica.state.accounts.resets
+    result = await import_people(node, admin, "login,email\nada.lovelace,eve@example.com")
+    assert (result["changed"], result["warnings"][0]["code"]) == (0, "account-not-changed")
+
+
+async def test_an_address_that_a_user_enters_logs_in_once_it_is_confirmed(node: Node) -> None:
+    token = await node.user("eve")
+    await node.put("/api/v1/me/notifications", {"address": "eve@example.org", "language": "en"}, token)
+    await reached(node, "alice")
+    assert [await log_in(node, f"{name}@example.org") for name in ("eve", "alice")] == [401, "alice"]
+
+
+async def test_known_and_unknown_addresses_fail_and_are_throttled_alike(node: Node) -> None:
+    await ada_joins(node, await node.admin())
+    statuses = [
+        [await log_in(node, name, OTHER_PASSWORD) for _ in range(8)] for name in (ADA, "unknown@example.com")
+    ]
+    assert statuses[0] == statuses[1]
+    assert (statuses[0][0], statuses[0][-1]) == (401, 429)
+    assert await log_in(node, ADA.upper()) == 429
+
+
+async def test_a_login_that_is_another_users_address_neither_shadows_nor_unthrottles_it(node: Node) -> None:
+    await ada_joins(node, await node.admin())
+    response = await node.post("/api/v1/auth/register", {"login": ADA, "password": OTHER_PASSWORD})
+    assert response.status == 201, "a refusal would reveal the address"
+    assert [await log_in(node, ADA), await log_in(node, ADA, OTHER_PASSWORD)] == ["ada.lovelace", ADA]
+    for _ in range(8):
+        status = await log_in(node, ADA, "a wrong guess")
+        assert await log_in(node, ADA, OTHER_PASSWORD) == ADA
+    assert status == 429
