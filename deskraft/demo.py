@@ -100,10 +100,18 @@ def log_progress(text: str) -> None:
 # --- which nodes -----------------------------------------------------------------------------------
 
 
-def chosen_config(path: Path, count: int | None) -> tuple[Path, Config]:
-    """The file to give to the nodes, and what is in it; with more nodes than cluster.yml names, a derived one."""
+def has_sample_spaces(config: Config) -> bool:
+    """Whether the spaces to bootstrap are those of the sample cluster.yml."""
+    sample = load_config(SAMPLE).bootstrap
+    assert sample is not None
+    return config.bootstrap is not None and config.bootstrap.spaces == sample.spaces
+
+
+def chosen_config(path: Path, count: int | None, *, empty: bool = False) -> tuple[Path, Config]:
+    """The file to give to the nodes, and what is in it. A derived one has more nodes than cluster.yml, or is `empty` of the sample spaces."""
     config = load_config(path)
-    if count is None or count == len(config.nodes):
+    count, empty = count or len(config.nodes), empty and has_sample_spaces(config)
+    if count == len(config.nodes) and not empty:
         return path, config
     if count < len(config.nodes):
         raise LaunchError(
@@ -126,12 +134,14 @@ def chosen_config(path: Path, count: int | None) -> tuple[Path, Config]:
             "raft": NodeAddress(last.raft_host, raft_port, "", 0).raft,
             "api": NodeAddress("", 0, last.api_host, api_port).api,
         }
+    if empty:
+        document["bootstrap"]["spaces"] = []
     document["data_dir"] = str(config.data_dir)
     document["secret_file"] = str(config.secret_file)
     derived = config.data_dir / f"cluster-{count}.yml"
     derived.parent.mkdir(parents=True, exist_ok=True)
     text = yaml.safe_dump(document, allow_unicode=True, sort_keys=False)
-    derived.write_text(f"# Made by deskraft demo --nodes {count} from {path.name}.\n{text}", encoding="utf-8")
+    derived.write_text(f"# Made by deskraft demo from {path.name}.\n{text}", encoding="utf-8")
     return derived, load_config(derived)
 
 
@@ -422,10 +432,8 @@ def announce(config: Config, children: list[Child], made_password: str | None, f
 
 def add_example(config: Config, password: str | None) -> None:
     """Add sample data to a new demo cluster. A cluster with custom spaces gets none."""
-    sample = load_config(SAMPLE).bootstrap
     assert config.bootstrap is not None
-    assert sample is not None
-    if password is None or config.bootstrap.spaces != sample.spaces:
+    if password is None or not has_sample_spaces(config):
         return
     log_progress("adding a sample office with users and bookings")
     servers = [f"http://{node.api}" for node in config.nodes.values()]
@@ -439,7 +447,7 @@ def launch(
     path: Path, count: int | None, fresh: bool, options: Sequence[str] = (), *, example: bool = True
 ) -> int:
     """Start, wait, announce, watch, stop. The exit status."""
-    config_path, config = chosen_config(path, count)
+    config_path, config = chosen_config(path, count, empty=not example)
     record = Record(config.data_dir)
     refuse_taken_ports(config.nodes)
     if fresh:
@@ -504,7 +512,7 @@ def config_or_sample(path: Path) -> Path:
 @click.option("--nodes", type=click.IntRange(3, 5), help="How many nodes. [default: those of cluster.yml]")
 @click.option("--fresh", is_flag=True, help="Start over: remove the data of the nodes first.")
 @click.option("--unbundled", is_flag=True, help="Serve the page's scripts unbundled, for debugging.")
-@click.option("--empty", is_flag=True, help="Leave out the sample office, users and bookings.")
+@click.option("--empty", is_flag=True, help="Start without the sample spaces, users and bookings.")
 def demo(config_path: Path, nodes: int | None, fresh: bool, unbundled: bool, empty: bool) -> None:
     """Run a demo cluster on this machine.
 

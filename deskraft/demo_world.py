@@ -1,5 +1,5 @@
 """Sample data for `deskraft demo`: a 40-desk office on its floor plan, a small second space, invented members and guests with
-four weeks of past bookings and two of upcoming ones, a broken lamp, a closed day, and a waitlist entry for the administrator.
+four weeks of past bookings and two of upcoming ones, a fixed desk, passes, a broken lamp, a closed day, and a waitlist entry for the administrator.
 
 All of it is made through the public API. Usernames, a group and the bookings' notes mark it as a sample. The page translates the texts
 that `api/sample_texts.py` lists.
@@ -28,6 +28,8 @@ NOTE = "Sample booking"
 DAYS_BACK, DAYS_AHEAD = 28, 14
 CLOSED_AFTER_DAYS = 5
 BROKEN = "B8"
+FIXED_DESK, ITS_HOLDER = "C8", "sample-roman"
+DAY_PASSES = {"sample-anna": 10, "sample-boris": 2}
 ATTENDANCE = (0.65, 0.85, 0.9, 0.8, 0.5, 0.3, 0.2)  # the share of members who come, from Monday on
 WITH_GUEST = 0.3  # the share of meetings
 OWN_DESK = 0.7  # how often a member takes their usual desk
@@ -64,7 +66,8 @@ async def furnish(servers: Sequence[str], login: str, password: str) -> None:
         today = datetime.now(ZoneInfo(spaces[SPACE].timezone)).date()
         await asyncio.gather(*(_arrange(client, space, today) for space in spaces.values()))
         await _add_members(client, servers)
-        members = list(MEMBERS)
+        await _add_desk_and_passes(client, login, today)
+        members = [member for member in MEMBERS if member != ITS_HOLDER]
         regulars = {SPACE: [login, *members[:-AT_SECOND_SPACE]], "neva": members[-AT_SECOND_SPACE:]}
         visits = [
             visit
@@ -124,12 +127,23 @@ async def _add_members(client: AsyncClient, servers: Sequence[str]) -> None:
     await client.groups.change(SAMPLE_GROUP, add=list(ids.values()))
 
 
+async def _add_desk_and_passes(client: AsyncClient, admin_login: str, today: date) -> None:
+    """No space requires passes, so that a visitor who registers can book at once."""
+    holder_id = await client.people.find(ITS_HOLDER)
+    await client.assignments.assign(SPACE, FIXED_DESK, holder_id, today.isoformat())
+    for login, days in {admin_login: 10, **DAY_PASSES}.items():
+        await client.passes.grant(days, user_id=await client.people.find(login))
+    await client.passes.grant(20, "room_hour", group_id=SAMPLE_GROUP)
+
+
 def _visits(space: Space, day: date, logins: Sequence[str], days_ahead: int) -> Iterator[Visit]:
     """The bookings of one day: fewer at weekends, and fewer the further ahead it lies."""
     rng = random.Random(f"{space.id} {day}")  # noqa: S311 - for looks, and the same for a date
     midnight, opens = datetime.combine(day, time(), ZoneInfo(space.timezone)), int(space.opens[:2])
     share = ATTENDANCE[day.weekday()] * (1 - max(0, days_ahead) / (1.3 * DAYS_AHEAD))
-    desks = [desk.id for desk in DESKS[space.id] if desk.zone != ROOMS and desk.id != BROKEN]
+    desks = [
+        desk.id for desk in DESKS[space.id] if desk.zone != ROOMS and desk.id not in (BROKEN, FIXED_DESK)
+    ]
     free = list(desks)
 
     def visit(seat_id: str, after_hours: int, hours: int, login: str, guest: str = "") -> Visit:

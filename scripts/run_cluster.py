@@ -39,7 +39,7 @@ def main() -> NoReturn:
         "--unbundled", action="store_true", help="serve the page's scripts unbundled, for debugging"
     )
     parser.add_argument(
-        "--empty", action="store_true", help="leave out the sample office, users and bookings"
+        "--empty", action="store_true", help="start without the sample spaces, users and bookings"
     )
     parser.add_argument("--config", type=Path, default=ROOT / "cluster.yml", help="default: %(default)s")
     chosen = parser.parse_args()

@@ -6,10 +6,14 @@ from aiohttp import web
 
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
+from deskraft.api.core.routing.paging import MAX_SCANNED
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.delivery.notifications.routes import sends_mail
 from deskraft.node.config.placeholder import placeholder_id
+from deskraft.statemachine.accounts.personal_invitations.rules import has_joined
+from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.statemachine.state import State
 from deskraft.wire.spaces import SetupView
 
 ROUTES = Routes()
@@ -24,10 +28,22 @@ async def setup(context: RequestContext, _: None) -> web.Response:
     config = context.services.config
     view = SetupView(
         placeholder_space_id=placeholder_id(state),
-        has_members=len(state.accounts.users) > 1 or bool(state.registration.invitations),
+        has_members=bool(state.registration.invitations) or _has_second_person(state, user.id),
         has_mail=sends_mail(state),
         has_backups=bool(state.backup_schedule),
         has_public_url=bool(config.web.public_url),
         has_second_factor=user.id in state.accounts.factors,
+        has_space=bool(state.spaces.by_id.keys() - {placeholder_id(state)}),
     )
     return json_response(view, context.index)
+
+
+def _has_second_person(state: State, own_id: str) -> bool:
+    accounts = state.accounts
+    return any(
+        user_id != own_id
+        and user_id not in accounts.services
+        and not is_erased(accounts.users[user_id])
+        and has_joined(state, user_id)
+        for user_id in accounts.user_ids.slice(0, MAX_SCANNED)
+    )

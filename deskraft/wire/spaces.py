@@ -382,11 +382,12 @@ class SetupView(Struct, frozen=True):
     """What a cluster has set up. `placeholder_space_id` is the example space of `deskraft init` while it is unchanged."""
 
     placeholder_space_id: str | None
-    has_members: Annotated[bool, Meta(description="There is a second account, or an invitation.")]
+    has_members: Annotated[bool, Meta(description="A second person has joined, or there is an invitation.")]
     has_mail: bool
     has_backups: Annotated[bool, Meta(description="Backups are scheduled.")]
     has_public_url: bool
     has_second_factor: Annotated[bool, Meta(description="Whether the caller has a second factor.")]
+    has_space: Annotated[bool, Meta(description="There is one besides the placeholder.")] = True
 
 
 class SpaceChangeView(Struct, frozen=True):

@@ -1,6 +1,7 @@
 """From the configuration that `deskraft init` writes to a member's first booking, on the page alone."""
 
 import re
+from contextlib import asynccontextmanager
 
 import pytest
 import pytest_asyncio
@@ -27,14 +28,11 @@ OFFICES = {
 }
 
 
-@pytest_asyncio.fixture(loop_scope="module")
-async def fresh(replica, tmp_path):
+@asynccontextmanager
+async def bootstrapped(replica, config_path):
     """A node in memory that starts as a new cluster does: from the file, under version 1, and then upgraded."""
-    scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
     replica.state.version = VERSIONS[0]
-    await bootstrap_cluster(
-        replica, load_config(tmp_path / "cluster.yml").bootstrap, PasswordHasher(CHEAP), PASSWORD
-    )
+    await bootstrap_cluster(replica, load_config(config_path).bootstrap, PasswordHasher(CHEAP), PASSWORD)
     for version in VERSIONS[1:]:
         await replica.execute(
             RaiseVersion(version),
@@ -48,6 +46,13 @@ async def fresh(replica, tmp_path):
         _Server(build_app(replica, SECRET, CONFIG, "n1", password_cost=CHEAP), replica)
     ) as client:
         yield Node(client, replica)
+
+
+@pytest_asyncio.fixture(loop_scope="module")
+async def fresh(replica, tmp_path):
+    scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
+    async with bootstrapped(replica, tmp_path / "cluster.yml") as node:
+        yield node
 
 
 async def visit(node, open_page, url="/", **options):

@@ -20,7 +20,7 @@ import yaml
 from deskraft import Client
 from deskraft.api.sample_texts import SAMPLE_TEXTS
 from deskraft.demo import SAMPLE
-from deskraft.demo_world import CLOSED_AFTER_DAYS, NOTE
+from deskraft.demo_world import CLOSED_AFTER_DAYS, ITS_HOLDER, NOTE
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster.cluster import SPACES
@@ -137,12 +137,25 @@ def test_start_stop_start_again(launch: Launch) -> None:
     assert process.wait(START_SECONDS) == 0
 
 
-def test_the_sample_has_something_to_see(launch: Launch) -> None:
-    """A plan, what seats have, a closed day and guests, made once; a cluster with spaces of one's own stays as it is."""
+def use_sample_spaces(launch: Launch) -> None:
     path = launch.folder / "cluster.yml"
     document = yaml.safe_load(path.read_text())
     document["bootstrap"]["spaces"] = yaml.safe_load(SAMPLE.read_text())["bootstrap"]["spaces"]
     path.write_text(yaml.safe_dump(document))
+
+
+def test_an_empty_start_has_no_space(launch: Launch) -> None:
+    use_sample_spaces(launch)
+    launch.start("--empty", password=PASSWORD)
+    launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
+    with Client([f"http://127.0.0.1:{port}" for port in launch.ports[1::2]]) as client:
+        client.login("admin", PASSWORD)
+        assert (client.spaces(), client.premises.setup().has_space) == ([], False)
+
+
+def test_the_sample_has_something_to_see(launch: Launch) -> None:
+    """A plan, what seats have, a closed day and guests, made once; a cluster with spaces of one's own stays as it is."""
+    use_sample_spaces(launch)
     launch.start(password=PASSWORD)
     launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
     assert "not all" not in launch.output()
@@ -162,7 +175,10 @@ def test_the_sample_has_something_to_see(launch: Launch) -> None:
         assert texts <= {text for pair in SAMPLE_TEXTS for text in pair}, "the page can translate them"
         (closed,) = space.special_days
         tomorrow = date.fromisoformat(closed.first) - timedelta(CLOSED_AFTER_DAYS - 1)
-        booked = client.day("hq", tomorrow.isoformat()).items
+        day = client.day("hq", tomorrow.isoformat()).items
+        booked = [item for item in day if not item.assignment_id]
+        assert [item.user.login for item in day if item.assignment_id] == [ITS_HOLDER]
+        assert [balance.balance for balance in client.passes.mine().balances] == [10]
         assert [each.position for each in client.waitings()] == [1]
         assert {seat.id: seat.capacity for seat in space.seats if seat.capacity} == {"M1": 6, "M2": 10}
         week = (client.day("hq", (tomorrow + timedelta(days)).isoformat()).items for days in range(7))

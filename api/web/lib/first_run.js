@@ -1,4 +1,4 @@
-// Leads an administrator to the setup guide while the cluster has its placeholder space: once for each tab.
+// Leads an administrator to the setup guide while the cluster has no space, or its placeholder: once for each tab.
 
 import { apiRequest } from "./api.js";
 import { go, route } from "./route.js";
@@ -10,7 +10,8 @@ async function offer() {
   if (user()?.role !== "admin" || sessionStorage.getItem(OFFERED)) return;
   const { body } = await apiRequest("GET", "/api/v1/admin/setup");
   sessionStorage.setItem(OFFERED, "yes");
-  if (body.placeholder_space_id && ["", "book"].includes(route().path)) go("admin/setup");
+  if ((body.placeholder_space_id || body.has_space === false) && ["", "book"].includes(route().path))
+    go("admin/setup");
 }
 
 export function offerSetup() {

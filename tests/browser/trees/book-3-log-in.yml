@@ -194,8 +194,8 @@
     - heading "Log in" [level=2]
     - button "Close"
   - paragraph: Log in to finish booking.
-  - text: Username
-  - textbox "Username" [required]
+  - text: Username or email
+  - textbox "Username or email" [required]
   - text: Password
   - textbox "Password" [required]
   - checkbox "Show password"

@@ -21,6 +21,10 @@ const SECTIONS = {
 
 export const href = (path, parameters) => hash(`admin/${path}`, parameters);
 
+/** The button with which a list offers to be filled from a file. */
+export const importLink = (what, space = "", text = t("import")) =>
+  el("a", { class: "button", href: href("import", { what, space }), text, data: { import: what } });
+
 /** The frame of a view: the navigation, the title and its buttons. Returns the part to draw in. */
 export function frame(container, here, title, ...actions) {
   const body = el("div", { class: "admin-body", tabindex: -1 });

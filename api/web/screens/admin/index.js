@@ -3,6 +3,7 @@
 import audit from "./audit.js";
 import factors from "./factors.js";
 import groups from "./groups.js";
+import importPage from "./import.js";
 import mails from "./mails.js";
 import people from "./people.js";
 import programs from "./programs.js";
@@ -29,6 +30,7 @@ export default [
   securityLog,
   reports,
   tables,
+  importPage,
   mails,
   programs,
   webhooks,

@@ -1,14 +1,16 @@
 // The list of people, with their invitations.
 
 import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { el, find } from "../../lib/dom.js";
+import { rowActions } from "../../lib/row_actions.js";
 import { nameOf } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
-import { dayName } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
-import { button, check, choice, field, fill, form, frame, href, load, t } from "./common.js";
+import { dataTable, tableRow } from "../../lib/table.js";
+import { empty, toast } from "../../lib/ui.js";
+import { button, check, choice, field, fill, form, frame, href, importLink, load, t } from "./common.js";
 import { invitations } from "./invitations.js";
 import { chips, person } from "./person.js";
+import { invitePeople, newcomersCard } from "./personal_invitations.js";
 
 const PAUSE_MS = 250; // after the last letter of a search
 
@@ -24,9 +26,30 @@ async function logEverybodyOut() {
   if (done) toast(t("saved"));
 }
 
+function personRow(who, redraw) {
+  const invite = {
+    name: "invite",
+    text: t(who.invitation ? "newcomers.inviteAgain" : "invite"),
+    act: () => invitePeople([who.id]).then(redraw),
+    kind: "quiet",
+    primary: true,
+  };
+  return tableRow(
+    [
+      el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
+      who.email ?? (who.display_name && who.login),
+      who.groups.map((group) => group.name).join(", "),
+      chips(who),
+      who.joined === false && !who.blocked_at && rowActions(nameOf(who), [invite]),
+    ],
+    { data: { person: who.login } },
+  );
+}
+
 function list(container) {
   const invited = invitations();
-  const body = frame(container, "people", t("people"), invited.button);
+  const body = frame(container, "people", t("people"), importLink("people"), invited.button);
+  const newcomers = newcomersCard(() => draw());
   const [search, role, blocked] = [
     el("input", { type: "search", maxlength: 64, autocomplete: "off" }),
     choice(
@@ -43,12 +66,20 @@ function list(container) {
         ["", t("all")],
         ["yes", t("blocked")],
         ["no", t("notBlocked")],
+        ["waiting", t("newcomers.notJoined")],
       ],
       "",
     ),
   ];
-  const rows = el("ul", { class: "admin-list card" });
-  const foot = el("div", { class: "row" });
+  const table = dataTable(
+    t("people"),
+    [t("displayName"), t("person.logIn"), t("groups"), t("standing"), ""],
+    [],
+  );
+  const rows = find(table, "tbody");
+  table.hidden = true;
+  const redraw = () => Promise.all([draw(), newcomers.redraw()]);
+  const foot = el("div");
   let asked = new AbortController();
   const draw = (cursor) =>
     load(foot, async () => {
@@ -59,7 +90,7 @@ function list(container) {
       const given = {
         search: search.value.trim(),
         ...(role.value === "staff" ? { staff: "yes" } : { role: role.value }),
-        blocked: blocked.value,
+        ...(blocked.value === "waiting" ? { joined: "no" } : { blocked: blocked.value }),
         cursor,
       };
       const query = new URLSearchParams(Object.entries(given).filter(([, value]) => value));
@@ -68,25 +99,14 @@ function list(container) {
         spaces(),
       ]);
       if (!cursor) fill(rows);
-      rows.append(
-        ...page.items.map((who) =>
-          el(
-            "li",
-            {},
-            el("a", { href: href("people", { id: who.id }), text: nameOf(who) }),
-            who.display_name && el("span", { class: "quiet", text: who.login }),
-            ...chips(who),
-            el("span", {
-              class: "note",
-              text: `${dayName(who.created_at)} · ${t("sessions_", { count: who.sessions })}`,
-            }),
-          ),
-        ),
-      );
-      rows.hidden = !rows.children.length;
+      rows.append(...page.items.map((who) => personRow(who, redraw)));
+      table.hidden = !rows.children.length;
+      const isAlone = !query.size && rows.children.length === 1;
       fill(
         foot,
-        page.next ? button(t("more"), () => draw(page.next)) : rows.hidden && el("p", { text: t("nobody") }),
+        page.next && button(t("more"), () => draw(page.next)),
+        !page.next && table.hidden && el("p", { text: t("nobody") }),
+        isAlone && empty(t("newcomers.alone"), importLink("people", "", t("newcomers.import"))),
       );
     });
   let timer;
@@ -96,6 +116,7 @@ function list(container) {
   });
   for (const each of [role, blocked]) each.addEventListener("change", () => draw());
   body.append(
+    newcomers.node,
     el(
       "div",
       { class: "row admin-filters" },
@@ -103,7 +124,7 @@ function list(container) {
       field(t("role"), role),
       field(t("standing"), blocked),
     ),
-    rows,
+    table,
     foot,
     invited.node,
     el("div", { class: "row" }, button(t("endAll"), logEverybodyOut)),

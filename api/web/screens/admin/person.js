@@ -1,6 +1,7 @@
-// One person: name, role, access, limits and bookings.
+// One person: account, bookings and limits. The other cards of the page are in person_cards.js.
 
 import { apiRequest } from "../../lib/api.js";
+import { card, chip, statusChip } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
@@ -12,6 +13,7 @@ import {
   check,
   field,
   fill,
+  folded,
   form,
   frame,
   here,
@@ -24,21 +26,27 @@ import {
   t,
 } from "./common.js";
 import { inheritedPolicy, promptForPolicy } from "./limits.js";
+import { fixedDesksCard, groupsCard, passesCard } from "./person_cards.js";
+import { invitationCard } from "./personal_invitations.js";
 
+const PAST_SHOWN = 20;
+
+const isLive = ({ status }) => ["confirmed", "requested"].includes(status);
 const pathOf = (id, act = "") => `/api/v1/admin/users/${encodeURIComponent(id)}${act && `/${act}`}`;
 
-export const chips = (who) => [
-  who.role === "admin" && el("span", { class: "chip", text: `★ ${t("administrator")}` }),
-  who.blocked_at && el("span", { class: "chip bad", text: `✕ ${t("blocked")}` }),
-  who.staff_of.length > 0 &&
-    el("span", {
-      class: "chip",
-      text: t("staffOf", { spaces: who.staff_of.map((id) => spaceOf(id)?.name ?? id).join(", ") }),
-    }),
-  who.groups.length > 0 &&
-    el("span", { class: "chip", text: `${t("groups")}: ${who.groups.map((each) => each.name).join(", ")}` }),
-  who.password_change_needed && el("span", { class: "chip warn", text: `! ${t("oneTime")}` }),
-];
+export const chips = (who) =>
+  [
+    who.role === "admin" && chip("", "★", t("administrator")),
+    who.blocked_at && chip("bad", "✕", t("blocked")),
+    who.staff_of.length > 0 &&
+      chip("", "●", t("staffOf", { spaces: who.staff_of.map((id) => spaceOf(id)?.name ?? id).join(", ") })),
+    who.password_change_needed && chip("warn", "!", t("oneTime")),
+    who.joined === false &&
+      !who.blocked_at &&
+      (who.invitation
+        ? chip("warn", "…", t("newcomers.invited"))
+        : chip("warn", "!", t("newcomers.notInvited"))),
+  ].filter(Boolean);
 
 async function erase({ id, login }) {
   const done = await form({
@@ -61,16 +69,23 @@ export async function person(container, id) {
   );
   const draw = () =>
     load(body, async () => {
-      const [{ body: who }, { body: page }] = await Promise.all([
+      const [{ body: who }, { body: page }, { body: past }] = await Promise.all([
         apiRequest("GET", pathOf(id)),
-        apiRequest("GET", `${pathOf(id, "bookings")}?when=upcoming&status=confirmed&limit=200`),
+        apiRequest("GET", `${pathOf(id, "bookings")}?when=upcoming&limit=200`),
+        apiRequest("GET", `${pathOf(id, "bookings")}?when=past&limit=${PAST_SHOWN}`),
         spaces(),
       ]);
+      const upcoming = page.items
+        .filter(isLive)
+        .sort((a, b) => Date.parse(a.starts_at) - Date.parse(b.starts_at));
+      const cards = await Promise.all(
+        [fixedDesksCard, passesCard, groupsCard].map((make) => make(who, draw)),
+      );
       fill(container.querySelector("h1"), nameOf(who), chips(who));
       const values = {
         login: who.display_name ? `${who.display_name} (${who.login})` : who.login,
         sessions: t("sessions_", { count: who.sessions }),
-        bookings: t("bookings_", { count: page.items.length }),
+        bookings: t("bookings_", { count: upcoming.length }),
       };
       const act = (name, work, danger, more = []) =>
         button(
@@ -102,11 +117,28 @@ export async function person(container, id) {
       };
       fill(
         body,
-        el(
-          "section",
-          { class: "card" },
+        who.joined === false && !who.blocked_at && invitationCard(who, draw),
+        card(
+          "person-bookings",
+          t("bookings"),
+          upcoming.length
+            ? el(
+                "ul",
+                { class: "admin-list" },
+                upcoming.map((item) => booking(item, who, draw)),
+              )
+            : el("p", { class: "note", text: t("noBookings") }),
+          past.items.length > 0 &&
+            folded(t("person.past"), el("ul", { class: "admin-list" }, past.items.map(pastBooking))),
+        ),
+        cards,
+        own,
+        card(
+          "person-account",
+          t("person.account"),
           el("p", { text: `${translate("app.login")}: ${who.login}` }),
-          el("p", { text: t("since", { when: here(who.created_at), ...values }) }),
+          who.email && el("p", { text: `${t("column.email")}: ${who.email}` }),
+          who.joined !== false && el("p", { text: t("since", { when: here(who.created_at), ...values }) }),
           el(
             "div",
             { class: "row" },
@@ -124,15 +156,6 @@ export async function person(container, id) {
           ),
           user()?.id === id && el("p", { class: "warn", text: t("yourself") }),
         ),
-        own,
-        el(
-          "section",
-          { class: "card" },
-          el("h2", { text: t("bookings") }),
-          page.items.length
-            ? el("ul", { class: "admin-list" }, ...page.items.map((each) => booking(each, who, draw)))
-            : el("p", { text: t("noBookings") }),
-        ),
       );
     });
   await draw();
@@ -145,7 +168,7 @@ async function cancelUpcoming(id) {
   do {
     const after = cursor ? `&cursor=${encodeURIComponent(cursor)}` : "";
     const { body } = await apiRequest("GET", `${pathOf(id, "bookings")}?when=upcoming&limit=200${after}`);
-    live.push(...body.items.filter((each) => ["confirmed", "requested"].includes(each.status)));
+    live.push(...body.items.filter(isLive));
     cursor = body.next;
   } while (cursor);
   for (const each of live) await apiRequest("POST", `/api/v1/bookings/${encodeURIComponent(each.id)}/cancel`);
@@ -268,6 +291,17 @@ async function desks(who, draw) {
   if (done) await draw();
 }
 
+const seatName = ({ space_id: id, seat_label: label }) => `${spaceOf(id)?.name ?? id} · ${label}`;
+
+const pastBooking = (item) =>
+  el(
+    "li",
+    {},
+    el("b", { text: seatName(item) }),
+    el("span", { text: span(item) }),
+    statusChip(item.status, translate(`history.${item.status}`)),
+  );
+
 function booking(each, who, draw) {
   const values = { login: nameOf(who), seat: each.seat_label, when: span(each) };
   const cancel = async () => {
@@ -289,8 +323,9 @@ function booking(each, who, draw) {
   return el(
     "li",
     { data: { booking: each.id } },
-    el("b", { text: `${spaceOf(each.space_id)?.name ?? each.space_id} · ${each.seat_label}` }),
+    el("b", { text: seatName(each) }),
     el("span", { text: values.when }),
+    each.status === "requested" && statusChip("requested", translate("history.requested")),
     button(t("cancelBooking"), cancel, "quiet", {
       "aria-label": `${t("cancelBooking")}: ${each.seat_label}, ${values.when}`,
     }),

@@ -1,22 +1,30 @@
 // The desks and meeting rooms of a new space, in the setup guide and in the "New space" dialog.
 
 import { el } from "../../lib/dom.js";
-import { changedOf, field, t } from "./forms.js";
+import { floorsOf } from "../../lib/spaces.js";
+import { button, changedOf, field, t } from "./forms.js";
 import { MAX_CAPACITY, USUAL_CAPACITY } from "./rooms.js";
 import { changeSeats, removalOf } from "./seat_forms.js";
 import { checkedNames, nameKey, seatListField, seatListOf } from "./seat_list.js";
 
-/** What the fields hold for a space that has these seats. */
+/** What the fields hold for a space that has these seats. Floors with desks come first. */
 export function typedOf(seats) {
-  const names = (isRoom) =>
-    seatListOf(seats.filter((seat) => Boolean(seat.capacity) === isRoom).map((seat) => seat.label));
-  const capacity = seats.find((seat) => seat.capacity)?.capacity ?? USUAL_CAPACITY;
-  return { desks: names(false), rooms: names(true), capacity };
+  const names = (floor, isRoom) =>
+    seatListOf(
+      seats
+        .filter((seat) => (seat.floor ?? "") === floor && Boolean(seat.capacity) === isRoom)
+        .map((seat) => seat.label),
+    );
+  const floors = (seats.length ? floorsOf(seats) : [""])
+    .map((floor) => ({ floor, desks: names(floor, false), rooms: names(floor, true) }))
+    .sort((one, other) => Number(!one.desks) - Number(!other.desks));
+  return { floors, capacity: seats.find((seat) => seat.capacity)?.capacity ?? USUAL_CAPACITY };
 }
 
-/** `read()` gives the seats as the API takes them, or throws a ValidationError; `typed()` gives the fields unchecked. */
-export function placeFields(typed = typedOf([]), autofocus = false) {
-  const desks = seatListField({ value: typed.desks, label: t("seats"), autofocus });
+/** The fields of one floor. Only the first must have desks. */
+function floorFields(typed, { isFirst, autofocus }) {
+  const name = el("input", { name: "floor", value: typed.floor, maxlength: 100, autocomplete: "off" });
+  const desks = seatListField({ value: typed.desks, label: t("seats"), autofocus, required: isFirst });
   const rooms = el("input", {
     name: "rooms",
     value: typed.rooms,
@@ -24,6 +32,22 @@ export function placeFields(typed = typedOf([]), autofocus = false) {
     autocomplete: "off",
     spellcheck: "false",
   });
+  const nameField = field(t("plan.floor"), name);
+  const node = el(
+    "div",
+    { class: "seat-list seat-floor" },
+    nameField,
+    desks.node,
+    field(t("list.rooms"), rooms),
+  );
+  return { node, name, nameField, desks: desks.input, rooms };
+}
+
+/** `read()` gives the seats as the API takes them, or throws a ValidationError; `typed()` gives the fields unchecked. */
+export function placeFields(typed = typedOf([]), autofocus = false) {
+  const floors = typed.floors.map((floor, number) =>
+    floorFields(floor, { isFirst: !number, autofocus: autofocus && !number }),
+  );
   const capacity = el("input", {
     type: "number",
     name: "capacity",
@@ -34,17 +58,48 @@ export function placeFields(typed = typedOf([]), autofocus = false) {
   });
   const capacityField = field(t("list.capacity"), capacity, t("list.capacityHint"));
   const update = () => {
-    capacityField.hidden = capacity.disabled = !rooms.value.trim();
+    capacityField.hidden = capacity.disabled = !floors.some(({ rooms }) => rooms.value.trim());
+    floors[0].nameField.hidden = floors.length === 1 && !typed.floors[0].floor;
   };
-  rooms.addEventListener("input", update);
+  const addFloor = () => {
+    floors[0].name.value ||= "1";
+    const added = floorFields(
+      { floor: String(floors.length + 1), desks: "", rooms: "" },
+      { isFirst: false, autofocus: false },
+    );
+    floors.at(-1)?.node.after(added.node);
+    floors.push(added);
+    update();
+    added.desks.focus();
+  };
+  const node = el(
+    "fieldset",
+    { class: "seat-list", on: { input: update } },
+    floors.map((floor) => floor.node),
+    el("div", { class: "row" }, button(t("plan.addFloor"), addFloor, "", { data: { act: "addFloor" } })),
+    capacityField,
+  );
   update();
-  const roomOf = (label) => ({ label, kind: "room", capacity: capacity.valueAsNumber });
   return {
-    node: el("fieldset", { class: "seat-list" }, desks.node, field(t("list.rooms"), rooms), capacityField),
-    typed: () => ({ desks: desks.input.value, rooms: rooms.value, capacity: capacity.value }),
+    node,
+    typed: () => ({
+      floors: floors.map(({ name, desks, rooms }) => ({
+        floor: name.value,
+        desks: desks.value,
+        rooms: rooms.value,
+      })),
+      capacity: capacity.value,
+    }),
     read() {
-      const names = desks.read();
-      return [...names.map((label) => ({ label })), ...checkedNames(rooms.value, [], names).map(roomOf)];
+      const seats = [];
+      const add = (input, fields) => {
+        const listed = seats.map((seat) => seat.label);
+        seats.push(...checkedNames(input.value, [], listed).map((label) => ({ label, ...fields })));
+      };
+      for (const { name, desks } of floors) add(desks, { floor: name.value.trim() });
+      for (const { name, rooms } of floors)
+        add(rooms, { floor: name.value.trim(), kind: "room", capacity: capacity.valueAsNumber });
+      return seats;
     },
   };
 }
@@ -65,10 +120,10 @@ export function matchSeats(held, listed, resize = false) {
     ),
   };
   for (const seat of seats) {
-    const { label, kind = "desk", capacity } = wanted.get(nameKey(seat.label)) ?? seat;
+    const { label, kind = "desk", capacity, floor } = wanted.get(nameKey(seat.label)) ?? seat;
     const changes = changedOf(
-      { kind: "desk", ...seat },
-      { label, kind, ...(capacity && (resize || !seat.capacity) && { capacity }) },
+      { kind: "desk", ...seat, floor: seat.floor ?? "" },
+      { label, kind, floor: floor ?? "", ...(capacity && (resize || !seat.capacity) && { capacity }) },
     );
     if (Object.keys(changes).length) body.change.push({ id: seat.id, ...changes });
   }

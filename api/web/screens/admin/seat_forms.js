@@ -49,6 +49,14 @@ function sharedFields(held, seats) {
     list: "admin-seat-zones",
     autocomplete: "off",
   });
+  const floors = new Set(seats.map((seat) => seat.floor || ""));
+  const floor = el("input", {
+    name: "floor",
+    value: floors.size > 1 ? "" : [...floors][0],
+    placeholder: floors.size > 1 && t("desks.mixed"),
+    maxlength: 100,
+    autocomplete: "off",
+  });
   const noZone = el("input", { type: "checkbox", on: { change: () => zone.toggleAttribute("disabled") } });
   const ticks = ATTRIBUTES.map((value) => {
     const count = seats.filter((seat) => seat.attributes.includes(value)).length;
@@ -69,6 +77,7 @@ function sharedFields(held, seats) {
   return {
     nodes: [
       ...kind.nodes,
+      field(t("plan.floor"), floor),
       field(t("zone"), zone),
       el(
         "datalist",
@@ -91,7 +100,9 @@ function sharedFields(held, seats) {
         .filter((each) => (each.indeterminate ? seat.attributes.includes(each.value) : each.checked))
         .map((each) => each.value);
       const fields = own.read();
+      const level = floor.value.trim() || (floors.size > 1 ? seat.floor || "" : "");
       return {
+        ...(level !== (seat.floor || "") && { floor: level }),
         ...kind.changesOf(seat),
         ...(named !== (seat.zone || "") && { zone: named }),
         ...(String(attributes.toSorted()) !== String(seat.attributes.toSorted()) && { attributes }),

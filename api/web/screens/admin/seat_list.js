@@ -91,11 +91,12 @@ export function seatListField({
   existing = [],
   label = t("list.label"),
   autofocus = false,
+  required = true,
 } = {}) {
   const input = el("textarea", {
     name: "seats",
     rows: 2,
-    required: true,
+    required,
     autofocus,
     placeholder: t("list.example"),
     spellcheck: "false",
@@ -114,7 +115,7 @@ export function seatListField({
       if (!(error instanceof ValidationError)) throw error;
       validationError = error.message;
     }
-    input.setCustomValidity(validationError || (names.length ? "" : t("list.empty")));
+    input.setCustomValidity(validationError || (names.length || !required ? "" : t("list.empty")));
     status.className = validationError ? "warn" : names.length ? "" : "note";
     status.textContent =
       validationError || (names.length ? t("seats_", { count: names.length }) : t("list.waiting"));

@@ -1,15 +1,31 @@
 // The desks of a space: a list to search and select from. Its dialogs are in seat_forms.js.
 
+import { apiRequest } from "../../lib/api.js";
+import { chip } from "../../lib/components.js";
 import { el, icon } from "../../lib/dom.js";
+import { rowActions } from "../../lib/row_actions.js";
+import { nameOf } from "../../lib/session.js";
+import { dataTable, tableRow } from "../../lib/table.js";
 import { busy, empty } from "../../lib/ui.js";
-import { attributesText, button, fill, folded, moment, save, seatsText, t } from "./common.js";
+import { pathOf as assignmentsPath, termsText } from "../mine/assignments.js";
+import {
+  attributesText,
+  button,
+  fill,
+  folded,
+  href,
+  importLink,
+  moment,
+  save,
+  seatsText,
+  t,
+} from "./common.js";
 import { seatFields } from "./fields.js";
 import { add, edit, outages, pathOf, remove } from "./seat_forms.js";
 import { nameKey } from "./seat_list.js";
 
 const SEARCH_FROM = 12; // desks
 
-/** A phone shows only the icon. */
 const action = (drawing, text, seat, work) =>
   el(
     "button",
@@ -23,38 +39,56 @@ const action = (drawing, text, seat, work) =>
     el("span", { text }),
   );
 
-function row(held, seat, redraw) {
+function row(held, seat, assignments, redraw) {
   const tick = el("input", { type: "checkbox", "aria-label": t("desks.select", { seat: seat.label }) });
   const removal = t(held.deletable_seats?.includes(seat.id) ? "desks.delete" : "takeOut");
   const features = attributesText(held.space, seat);
-  const node = el(
-    "tr",
+  const holders = assignments.filter((assignment) => assignment.seat_id === seat.id && assignment.user);
+  const holder = (assignment) =>
+    el("a", {
+      href: href("people", { id: assignment.user.id }),
+      text: nameOf(assignment.user),
+      title: termsText(assignment),
+    });
+  const node = tableRow(
+    [
+      tick,
+      el("span", { text: seat.label, title: `ID: ${seat.id}` }),
+      /^-?\d+$/.test(seat.floor) ? t("desks.floor", { floor: seat.floor }) : seat.floor,
+      seat.zone,
+      [
+        features && el("span", { text: features }),
+        seat.outages.map((each) => chip("warn", "⚠", `${moment(each.starts_at)}–${moment(each.ends_at)}`)),
+      ],
+      holders.flatMap((assignment, number) => [number > 0 && ", ", holder(assignment)]),
+      rowActions(seat.label, [
+        {
+          name: "edit",
+          text: t("edit"),
+          act: () => edit(held, [seat], redraw),
+          kind: "quiet",
+          primary: true,
+        },
+        { name: "outages", text: t("outages"), act: () => outages(held, seat, redraw) },
+        { name: "remove", text: removal, act: () => remove(held, [seat], redraw), kind: "danger" },
+      ]),
+    ],
     { data: { seat: seat.id } },
-    el("td", {}, el("label", {}, tick)),
-    el("th", { scope: "row", text: seat.label, title: `ID: ${seat.id}` }),
-    el("td", { text: seat.zone || "" }),
-    el(
-      "td",
-      {},
-      features && el("span", { text: features }),
-      seat.outages.map((each) =>
-        el("span", { class: "chip warn", text: `⚠ ${moment(each.starts_at)}–${moment(each.ends_at)}` }),
-      ),
-    ),
-    el(
-      "td",
-      {},
-      action("edit", t("edit"), seat, () => edit(held, [seat], redraw)),
-      action("clock", t("outages"), seat, () => outages(held, seat, redraw)),
-      action("trash", removal, seat, () => remove(held, [seat], redraw)),
-    ),
   );
-  return { seat, tick, node, words: nameKey(`${seat.label} ${seat.id} ${seat.zone ?? ""} ${features}`) };
+  const searched = [
+    seat.label,
+    seat.id,
+    seat.floor,
+    seat.zone,
+    features,
+    ...holders.map(({ user }) => nameOf(user)),
+  ];
+  return { seat, tick, node, words: nameKey(searched.join(" ")) };
 }
 
 /** The table with its search field, and the bar that acts on the selection. Hidden desks are not selected. */
-function list(held, redraw) {
-  const rows = held.space.seats.map((seat) => row(held, seat, redraw));
+function list(held, assignments, redraw) {
+  const rows = held.space.seats.map((seat) => row(held, seat, assignments, redraw));
   const shown = () => rows.filter((each) => !each.node.hidden);
   const selected = () => rows.filter((each) => each.tick.checked).map((each) => each.seat);
   const all = el("input", { type: "checkbox", "aria-label": t("desks.selectAll") });
@@ -107,26 +141,15 @@ function list(held, redraw) {
     }
     update();
   });
-  const head = el(
-    "tr",
-    {},
-    el("td", {}, el("label", {}, all)),
-    ["seat", "zone", "attributes"].map((each) => el("th", { scope: "col", text: t(each) })),
-    el("th", { scope: "col" }, el("span", { class: "unseen", text: t("acts") })),
-  );
-  const table = el(
-    "table",
-    { class: "seat-table" },
-    el("thead", {}, head),
-    el(
-      "tbody",
-      {},
-      rows.map((each) => each.node),
-    ),
+  const headings = ["seat", "plan.floor", "zone", "attributes", "desks.holder"].map((key) => t(key));
+  const table = dataTable(
+    t("seats"),
+    [all, ...headings, ""],
+    rows.map((each) => each.node),
   );
   return {
     search: rows.length >= SEARCH_FROM && search,
-    node: el("div", {}, el("div", { class: "card seat-card" }, table, nothing), bar),
+    node: el("div", {}, table, nothing, bar),
   };
 }
 
@@ -149,15 +172,20 @@ function retiredList(held, redraw) {
   );
 }
 
-export default function seats(body, held, redraw) {
+export default async function seats(body, held, redraw) {
+  const assignments = held.retired
+    ? []
+    : (await apiRequest("GET", assignmentsPath({ space_id: held.id }))).body.items;
   const count = held.space.seats.length;
-  const { search, node } = list(held, redraw);
+  const { search, node } = list(held, assignments, redraw);
   fill(
     body,
     el(
       "div",
       { class: "row seat-tools" },
       button(t("addSeats"), () => add(held, redraw), "main"),
+      importLink("seats", held.id),
+      importLink("assignments", held.id, t("desks.importFixed")),
       el("span", { class: "note", text: seatsText(held.space.seats) }),
       search,
     ),

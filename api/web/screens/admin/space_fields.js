@@ -164,7 +164,7 @@ export function hoursFields(draft) {
  * the other days. Resolves with it, as `readSpace` does.
  */
 export async function createSpace({ days: _, ...draft }, seats) {
-  const body = { ...draft, seats: seats.filter((seat) => !seat.capacity) };
+  const body = { ...draft, seats: seats.filter((seat) => !seat.capacity).map(({ label }) => ({ label })) };
   try {
     return await readSpace((await apiRequest("POST", "/api/v1/admin/spaces", { body })).body.space_id);
   } catch (problem) {

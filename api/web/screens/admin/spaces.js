@@ -95,7 +95,7 @@ export default {
       const progress = await readProgress();
       const cards = (spaces) => el("ul", { class: "admin-cards" }, spaces.map(card));
       const retired = progress.spaces.filter((each) => each.retired);
-      const isNew = progress.setup.placeholder_space_id && progress.spaces.length === 1;
+      const isNew = progress.spaces.length === (progress.setup.placeholder_space_id ? 1 : 0);
       fill(
         body,
         isNew ? welcomeCard() : warnings(progress),

@@ -11,7 +11,7 @@ import { dateOf, dayName, hoursName, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { button, check, choice, field, fill, form, load } from "../admin/forms.js";
 import { giveAway, pathOf, releasedList, termsText, words } from "../mine/assignments.js";
-import { personPicker } from "./person_picker.js";
+import { knownPerson, personPicker } from "./person_picker.js";
 
 const MAX_NAMED_DAYS = 12; // of the bookings in the way, whose people are looked up
 
@@ -67,8 +67,8 @@ export function assignmentDeeds(view, item) {
   ];
 }
 
-async function assign({ space, date }) {
-  const who = personPicker({ guests: false });
+export async function assign({ space, date }, person = null) {
+  const who = person ? knownPerson(person) : personPicker({ guests: false });
   const desks = space.seats.filter((each) => each.kind !== "room").map((each) => [each.id, each.label]);
   const seat = choice(desks, "", { name: "seat", required: true });
   const min = today(space.timezone);
@@ -163,7 +163,7 @@ async function consentTo(space, { count, bookings, token }) {
   });
 }
 
-async function end({ space }, assignment) {
+export async function end({ space }, assignment) {
   const min = [today(space.timezone), assignment.from].sort()[1];
   const until = dateInput({ name: "until", min, ...(assignment.until && { max: assignment.until }) });
   const what = titleOf(assignment);

@@ -24,6 +24,12 @@ function option(value, checked, title, detail = "") {
   );
 }
 
+/** In place of a picker, where the member is known already. */
+export const knownPerson = (person) => ({
+  node: el("p", {}, el("b", { text: nameOf(person) })),
+  read: async () => person,
+});
+
 /** `read()` resolves with a member {id, login, display_name} or with {guest: name}; it throws ValidationError. */
 export function personPicker({ guests }) {
   const input = el("input", {

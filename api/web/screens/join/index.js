@@ -7,10 +7,11 @@ import { card, labelled, placeholder, trouble } from "../../lib/components.js";
 import { clear, el } from "../../lib/dom.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
-import { nameOf, user } from "../../lib/session.js";
+import { nameOf, needLogIn, user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
-import { toast } from "../../lib/ui.js";
+import { empty, problemText, toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
+import { acceptCard } from "./accept.js";
 import { formCard } from "./form.js";
 
 const MAX_NAMED = 3; // spaces
@@ -19,8 +20,35 @@ function show(container, { invitation = "" }) {
   const body = el("div", { class: "panels" });
   container.append(el("h1", { text: translate("join.title") }), body);
   if (user()) body.append(card("join", nameOf(user()), el("p", { text: translate("join.already") })));
-  else if (invitation) body.append(accountCard(invitation));
+  else if (invitation) openInvitation(body, invitation);
   else load(body);
+}
+
+/** An invitation either opens an imported account or lets its holder register. */
+async function openInvitation(body, code) {
+  clear(body).append(placeholder(1));
+  try {
+    const request = { body: { code }, signed: false };
+    const account = (await apiRequest("POST", "/api/v1/auth/invitation/check", request)).body;
+    clear(body).append(account.login ? acceptCard(code, account) : accountCard(code));
+  } catch (problem) {
+    const click = () =>
+      needLogIn().then(
+        () => go("book"),
+        () => {},
+      );
+    const logIn = el("button", {
+      type: "button",
+      class: "main",
+      text: translate("app.logIn"),
+      on: { click },
+    });
+    if (problem.status === 404)
+      clear(body).append(accountCard(code)); // a node that is not upgraded yet
+    else if (problem.status === 403)
+      clear(body).append(empty(`${problemText(problem)} ${translate("join.usedHint")}`, logIn));
+    else clear(body).append(trouble(problem, () => openInvitation(body, code)));
+  }
 }
 
 async function load(body) {

@@ -16,7 +16,7 @@ function resetRequestCard() {
   const login = el("input", {
     name: "username",
     required: true,
-    maxlength: 64,
+    maxlength: 254,
     autocomplete: "username",
     autocapitalize: "none",
     spellcheck: "false",
@@ -24,7 +24,10 @@ function resetRequestCard() {
   const made = formCard(
     "reset",
     translate("reset.ask"),
-    [el("p", { class: "quiet", text: translate("reset.askHint") }), labelled(translate("app.login"), login)],
+    [
+      el("p", { class: "quiet", text: translate("reset.askHint") }),
+      labelled(translate("app.loginOrEmail"), login),
+    ],
     translate("join.send"),
     async () => {
       await apiRequest("POST", PATH, { body: { login: login.value }, signed: false });

@@ -13,6 +13,7 @@ import { busy, problemText, toast } from "../../lib/ui.js";
 
 const MIN_LOGIN = 3;
 const MAX_LOGIN = 64;
+const MAX_ADDRESS = 254;
 const MIN_PASSWORD = 8;
 const MAX_PASSWORD = 128;
 
@@ -42,7 +43,6 @@ export function openLogIn(reason = "") {
       name: "username",
       required: true,
       minlength: MIN_LOGIN,
-      maxlength: MAX_LOGIN,
       autocomplete: "username",
       autocapitalize: "none",
       autocorrect: "off",
@@ -64,7 +64,7 @@ export function openLogIn(reason = "") {
     });
     const why = reason && el("p");
     const wrong = el("p", { class: "bad", role: "alert", hidden: true });
-    const passwordLabel = el("span");
+    const [loginLabel, passwordLabel] = [el("span"), el("span")];
     const rule = el("p", { class: "quiet", text: translate("app.passwordRule") });
     const visible = el("input", {
       type: "checkbox",
@@ -121,7 +121,7 @@ export function openLogIn(reason = "") {
         },
       },
       why,
-      el("label", {}, el("span", { text: translate("app.login") }), login),
+      el("label", {}, loginLabel, login),
       el("label", {}, passwordLabel, password),
       el("label", { class: "tick" }, visible, translate("app.showPassword")),
       rule,
@@ -156,6 +156,8 @@ export function openLogIn(reason = "") {
       submit.textContent = translate(registering ? "app.register" : "app.logIn");
       turn.textContent = translate(registering ? "app.haveAccount" : "app.noAccount");
       if (why) why.textContent = translate(registering ? `${reason}-new` : reason);
+      loginLabel.textContent = translate(registering ? "app.login" : "app.loginOrEmail");
+      login.maxLength = registering ? MAX_LOGIN : MAX_ADDRESS;
       passwordLabel.textContent = translate(registering ? "app.newPassword" : "app.password");
       password.autocomplete = registering ? "new-password" : "current-password";
       password.minLength = registering ? MIN_PASSWORD : 1;

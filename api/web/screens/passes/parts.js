@@ -27,7 +27,7 @@ const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
     .filter(Boolean)
     .join(", ");
 
-function lotsText({ lots, unit }) {
+export function lotsText({ lots, unit }) {
   const terms = (lot) => termsText(lot) || translate("passes.noExpiry");
   return lots
     .map((lot) => (lots.length > 1 ? `${amountText(lot.amount, unit)}: ${terms(lot)}` : terms(lot)))

@@ -153,10 +153,10 @@ async function exemptNotes(all) {
   return Promise.all(paying.map(note));
 }
 
-function show(container) {
+function show(container, { user_id: userId }) {
   const body = el("div", { class: "passes", tabindex: -1 });
   /** @type {Record<string, string>} */
-  let filter = {};
+  let filter = userId ? { user_id: userId } : {};
   let balances = [];
   const changed = async (line) => {
     if (!line) return;

@@ -116,7 +116,11 @@ def setup() -> None:
     found = context.run(lambda client: client.premises.setup(), explain)
     table = render.table("Step", "Next")
     for what, done, how in (
-        ("Space", found.placeholder_space_id is None, "log in on the page, or: deskraft space create"),
+        (
+            "Space",
+            found.has_space and found.placeholder_space_id is None,
+            "log in on the page, or: deskraft space create",
+        ),
         ("Users", found.has_members, "invite people on the page"),
         ("Mail", found.has_mail, "set smtp in cluster.yml"),
         ("Backups", found.has_backups, "deskraft cluster backups --help"),

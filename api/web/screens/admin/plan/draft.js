@@ -31,7 +31,11 @@ export class Draft {
     /** @type {any[]} */
     this.future = [];
     this.load(space);
-    this.floor = floorsOf([...this.now.places.values()])[0] ?? floorsOf(space.pictures ?? [])[0] ?? "";
+    this.floor =
+      floorsOf([...this.now.places.values()])[0] ??
+      floorsOf(space.pictures ?? [])[0] ??
+      floorsOf(space.seats)[0] ??
+      "";
   }
 
   /** Start again from a space as it is stored. */
@@ -51,13 +55,23 @@ export class Draft {
 
   floors() {
     const named = [...this.now.pictures.keys(), this.floor].map((floor) => ({ floor }));
-    return floorsOf([...this.now.places.values(), ...named]);
+    const waiting = [...this.now.seats.values()].filter(
+      (seat) => seat.floor && !this.saved.places.has(seat.id),
+    );
+    return floorsOf([...this.now.places.values(), ...named, ...waiting]);
   }
 
   /** The ids of the desks on the floor that is shown, in the order of the space. */
   here = () => [...this.now.seats.keys()].filter((id) => this.now.places.get(id)?.floor === this.floor);
 
-  unplaced = () => [...this.now.seats.keys()].filter((id) => !this.now.places.has(id));
+  /** The desks that can be placed here: those of this floor or of none, and those just taken off a plan. */
+  unplaced = () =>
+    [...this.now.seats]
+      .filter(
+        ([id, { floor }]) =>
+          !this.now.places.has(id) && (!floor || floor === this.floor || this.saved.places.has(id)),
+      )
+      .map(([id]) => id);
 
   boxes = (ids = [...this.selected]) => ids.map((id) => this.now.places.get(id));
 

@@ -25,17 +25,18 @@ export async function readProgress() {
   return { spaces: listed.items, unlimited: diagnosis.unlimited_spaces ?? [], setup };
 }
 
+export const hasPlan = (space) => space.seats.some((seat) => seat.x !== null);
+
 /** Each has a `link` to where it is done on the page, or `code` for whoever runs the servers. */
 function tasksOf({ spaces, unlimited, setup }) {
   const example = setup.placeholder_space_id;
   const own = spaces.filter((each) => !each.retired && each.space.id !== example).map((each) => each.space);
   const tab = (id, name) => (id ? href("space", { id, tab: name }) : href("setup"));
-  const hasPlan = own.some((space) => space.seats.some((seat) => seat.x !== null));
   return [
-    { name: "desks", done: own.length > 0, link: href("setup") },
+    { name: "desks", done: own.some((space) => space.seats.length > 0), link: href("setup") },
     ...(example && own.length ? [{ name: "example", done: false, link: tab(example, "general") }] : []),
-    { name: "plan", done: hasPlan, link: tab(own[0]?.id, "plan") },
-    { name: "limits", done: !unlimited.length, link: tab(unlimited[0], "rules") },
+    { name: "plan", done: own.some(hasPlan), link: tab(own[0]?.id, "plan") },
+    { name: "limits", done: own.length > 0 && !unlimited.length, link: tab(unlimited[0], "rules") },
     { name: "people", done: setup.has_members, link: href("people") },
     { name: "factor", done: setup.has_second_factor, link: hash("account") },
     { name: "address", done: setup.has_public_url, code: `public_url: ${location.origin}` },
@@ -93,7 +94,7 @@ export function checklistCard(progress, { open = !localStorage.getItem(FOLDED) }
   return card;
 }
 
-/** The way into the guide, while the cluster has only its placeholder. */
+/** The way into the guide, while the cluster has no space, or only its placeholder. */
 export const welcomeCard = () =>
   el(
     "section",

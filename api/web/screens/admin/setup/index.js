@@ -12,21 +12,30 @@ import { busy } from "../../../lib/ui.js";
 import { guard, guardFields } from "../../../lib/unsaved.js";
 import { button, errorMessage, fill, href, load, readSpace, seatsText, t, unfold } from "../common.js";
 import { draftOf, newDraft } from "../space_fields.js";
-import { checklistCard, readProgress } from "./checklist.js";
+import { checklistCard, hasPlan, readProgress } from "./checklist.js";
 import { STEPS } from "./steps.js";
 
 const NAMES = Object.keys(STEPS);
 const FINISHED = "done";
 
-function stepper(at) {
+/** Whether a step is done, which one that was skipped is not. The first two count once they are answered. */
+function isDone({ held, setup, hasRules }, name, isPassed) {
+  if (!held) return isPassed;
+  if (name === "plan") return hasPlan(held.space);
+  if (name === "rules") return Boolean(hasRules) || Object.values(held.space.policy).some(Boolean);
+  return name !== "people" || setup.has_members;
+}
+
+function stepper(guide, at) {
+  const done = NAMES.map((name, number) => number !== at && isDone(guide, name, number < at));
   const steps = NAMES.map((name, number) =>
     el(
       "li",
-      { "aria-current": number === at && "step", data: { done: number < at } },
+      { "aria-current": number === at && "step", data: { done: done[number] } },
       el(
         "span",
         { class: "setup-mark", "aria-hidden": "true" },
-        number < at ? icon("check") : String(number + 1),
+        done[number] ? icon("check") : String(number + 1),
       ),
       el("span", { text: t(`step.${name}`) }),
     ),
@@ -99,6 +108,7 @@ async function finished({ held }) {
         { class: "row" },
         el("a", { class: "button main", href: hash("book", { space: id }), text: t("setup.openBooking") }),
         el("a", { class: "button", href: href("space", { id }), text: t("setup.openSettings") }),
+        el("a", { class: "button", href: href("people"), text: t("setup.openPeople") }),
       ),
     ),
     checklistCard(await readProgress(), { open: true }),
@@ -118,13 +128,14 @@ export default {
     guide.noteStep = (step) => note("admin/setup", { space: guide.held.id, step });
     let step = null;
     const draw = async (at) => {
+      guide.setup = (await apiRequest("GET", "/api/v1/admin/setup")).body;
       if (guide.held) {
         Object.assign(guide.held, await readSpace(guide.held.id));
         guide.draft = draftOf(guide.held.space);
       }
       const next = at < NAMES.length ? await STEPS[NAMES[at]](guide) : null;
       const parts = next
-        ? [stepper(at), stepCard(guide, at, next, (by) => draw(at + by))]
+        ? [stepper(guide, at), stepCard(guide, at, next, (by) => draw(at + by))]
         : await finished(guide);
       step?.close?.();
       step = next;
@@ -137,7 +148,6 @@ export default {
       });
     };
     load(body, async () => {
-      guide.setup = (await apiRequest("GET", "/api/v1/admin/setup")).body;
       if (!space) return draw(0);
       guide.held = { id: space };
       return draw(asked === FINISHED ? NAMES.length : Math.max(0, NAMES.indexOf(asked)));

@@ -1,9 +1,10 @@
-// The last step of the first-run guide: links that invite members and front desk staff.
+// The last step of the first-run guide: a staff list, and links that invite members and front desk staff.
 
 import { apiRequest } from "../../../lib/api.js";
 import { el, icon } from "../../../lib/dom.js";
 import { apiLanguage } from "../../../lib/i18n.js";
 import { button, copyField, fill, t } from "../common.js";
+import { importForm } from "../import_form.js";
 import { invite } from "../invitations.js";
 
 const DAYS_VALID = 14;
@@ -54,6 +55,12 @@ export function invitations(guide) {
     node: el(
       "div",
       { class: "stack" },
+      el(
+        "section",
+        { class: "setup-invite", data: { invite: "list" } },
+        icon("list"),
+        el("div", {}, el("h2", { text: t("newcomers.import") }), importForm({ isFixed: true })),
+      ),
       invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
       el("div", {}, button(t("setup.inviteOther"), invite, "")),

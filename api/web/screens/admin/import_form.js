@@ -1,0 +1,142 @@
+// The import of a table. A file is checked and previewed first, and then imported whole or not at all.
+
+import { apiRequest } from "../../lib/api.js";
+import { el } from "../../lib/dom.js";
+import { fileDrop } from "../../lib/file_drop.js";
+import { busy, toast } from "../../lib/ui.js";
+import { button, check, choice, field, fill, load, t } from "./forms.js";
+import { ImportJob, isLarge, needsJob } from "./import_job.js";
+import { newcomersCard } from "./personal_invitations.js";
+import { TableFile } from "./table_file.js";
+
+const IMPORT = "/api/v1/admin/import";
+
+/** `spaces`: [[id, name]]. A form that `isFixed` to its `kind` of table checks a file as soon as it is chosen. */
+export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed = false }) {
+  const what = choice(
+    ["people", "seats", "bookings", "assignments", "passes"].map((each) => [each, t(`table.${each}`)]),
+    kind,
+    { name: "what" },
+  );
+  const space = choice([["", t("asTableSays")], ...spaces], spaceId, { name: "space" });
+  const spaceField = field(t("space"), space);
+  const hint = el("p", { class: "note" });
+  const shown = el("div", { class: "table-report", tabindex: -1 });
+  let latest = 0; // an answer about an earlier choice is dropped
+  /** @type {ImportJob | null} */
+  let job = null;
+  const history = el("input", { type: "checkbox", name: "history" });
+  const historyField = el(
+    "div",
+    {},
+    check(t("importHistory"), history),
+    el("p", { class: "note", text: t("importHistory.hint") }),
+  );
+  const newGroups = el("input", { type: "checkbox", name: "create_groups", checked: true });
+  let groupNames = []; // as of the last check that would create them
+  const finish = (done) => {
+    const good = !done.lines?.length;
+    fill(
+      shown,
+      good && el("p", { class: "good", text: t("imported") }),
+      file.report(done),
+      good && what.value === "people" && newcomersCard().node,
+    );
+    if (!shown.isConnected) toast(good ? t("imported") : t("linesWrong", { count: done.lines.length }));
+  };
+  const stopped = () =>
+    fill(shown, !job?.dryRun && el("p", { class: "warn", role: "status", text: t("job.stopped") }));
+  /** The form is locked while a job imports; "Stop" is outside the lock. */
+  const runJob = async (running, dryRun) => {
+    fill(shown, running.node);
+    shown.removeAttribute("aria-busy"); // the progress is to be announced
+    lock(!dryRun);
+    try {
+      return await running.run(dryRun);
+    } finally {
+      if (!dryRun) lock(false);
+    }
+  };
+  const isPasses = () => what.value === "passes"; // they have a call of their own, and no jobs
+  const path = () => (isPasses() ? "/api/v1/admin/passes/import" : IMPORT);
+  const carryOut = (body) =>
+    load(shown, async () => {
+      try {
+        finish(
+          job ? await runJob(job, false) : (await apiRequest("POST", path(), { body, slow: true })).body,
+        );
+      } catch (problem) {
+        if (problem.code !== "import-refused") throw problem;
+        finish(problem.body); // somebody was quicker
+      }
+    });
+  const look = () =>
+    load(shown, async () => {
+      const mine = clear();
+      const chosen = file.input.files?.[0];
+      const terms = {
+        what: what.value,
+        ...(space.value && what.value !== "people" ? { space_id: space.value } : {}),
+        ...(history.checked && what.value === "bookings" ? { history: true } : {}),
+        ...(what.value === "people" ? { create_groups: newGroups.checked } : {}),
+      };
+      const hasJobs = !isPasses() && what.value !== "assignments";
+      const body = isPasses()
+        ? await file.body()
+        : hasJobs && isLarge(chosen)
+          ? null
+          : { ...terms, ...(await file.body()) };
+      let found = body && (await apiRequest("POST", `${path()}?dry_run=true`, { body, slow: true })).body;
+      if (mine === latest && hasJobs && (!found || needsJob(found))) {
+        job = new ImportJob(chosen, { ...terms, ...file.given() }, stopped);
+        found = await runJob(job, true);
+      }
+      if (mine !== latest) return;
+      const work = !found.lines.length && found.added + found.changed > 0;
+      const go = button(t("importNow"), () => carryOut(body), "main");
+      if (newGroups.checked) groupNames = found.new_groups ?? [];
+      const offer =
+        groupNames.length > 0 && check(t("createGroups", { names: groupNames.join(", ") }), newGroups);
+      fill(shown, file.report(found), offer, work && el("div", { class: "row" }, go));
+    });
+  const clear = () => {
+    job?.stop();
+    job = null;
+    latest += 1;
+    return latest;
+  };
+  const lock = (locked) => {
+    for (const each of [what, space, history, newGroups, file.input, checkButton]) each.disabled = locked;
+  };
+  const file = new TableFile(look);
+  const begin = () => {
+    clear();
+    historyField.hidden = what.value !== "bookings";
+    spaceField.hidden = what.value === "people" || isPasses() || Boolean(spaceId);
+    newGroups.checked = true;
+    hint.textContent = t(`importHint.${what.value}`);
+    fill(shown);
+  };
+  what.addEventListener("change", () => file.reset());
+  for (const each of [what, space, history, file.input]) each.addEventListener("change", begin);
+  begin();
+  newGroups.addEventListener("change", () => look().then(() => newGroups.focus()));
+  if (isFixed) file.input.addEventListener("change", () => file.input.files?.length && look());
+  const checkButton = el("button", { text: t("checkFile") });
+  const submit = (event) => {
+    event.preventDefault();
+    busy(checkButton, look);
+  };
+  return el(
+    "form",
+    { class: "admin-form card table-import", on: { submit } },
+    !isFixed && [el("h2", { text: t("import") }), el("p", { class: "note", text: t("importHint") })],
+    (!isFixed || !spaceField.hidden) &&
+      el("div", { class: "table-fields" }, !isFixed && field(t("table"), what), spaceField),
+    hint,
+    historyField,
+    fileDrop(file.input, t("importFormats")),
+    !isFixed && el("div", { class: "row" }, checkButton),
+    shown,
+  );
+}

@@ -1,0 +1,133 @@
+// The groups, fixed desks and passes on a person's page. Each card takes the profile and a function that redraws the page.
+
+import { apiRequest } from "../../lib/api.js";
+import { card } from "../../lib/components.js";
+import { el } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { hash } from "../../lib/route.js";
+import { rowActions } from "../../lib/row_actions.js";
+import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
+import { today } from "../../lib/time.js";
+import { assign, end } from "../desk/assignments.js";
+import { giveAway, termsText, words } from "../mine/assignments.js";
+import { amountText, holderText, lotsText, showWarnings } from "../passes/parts.js";
+import { correct, grant } from "../passes/staff.js";
+import { button, choice, field, form, href, t } from "./common.js";
+
+const items = async (path) => (await apiRequest("GET", `/api/v1/${path}`)).body.items;
+
+const row = (title, note, actions) =>
+  el("li", {}, el("b", {}, title), note && el("span", { class: "note", text: note }), actions);
+
+const listCard = (name, title, rows, emptyText, ...actions) =>
+  card(
+    `person-${name}`,
+    title,
+    rows.length ? el("ul", { class: "admin-list" }, rows) : el("p", { class: "note", text: emptyText }),
+    el("div", { class: "row" }, actions),
+  );
+
+/** Ask for one of `records`, each with an id and a name. Resolves with its id, or undefined. */
+function pick(title, label, records) {
+  const select = choice(
+    records.map(({ id, name }) => [id, name]),
+    "",
+  );
+  const content = field(label, select);
+  return form({ title, content, send: translate("join.next"), work: async () => select.value });
+}
+
+export async function groupsCard(person, redraw) {
+  const others = (await items("admin/groups")).filter(
+    ({ id }) => !person.groups.some((own) => own.id === id),
+  );
+  const change = async (id, body) => {
+    const path = `/api/v1/admin/groups/${encodeURIComponent(id)}/members`;
+    showWarnings((await apiRequest("POST", path, { body })).body);
+  };
+  const add = async () => {
+    const select = choice(
+      others.map(({ id, name }) => [id, name]),
+      "",
+    );
+    await form({
+      title: t("person.addToGroup"),
+      content: field(t("person.group"), select),
+      send: t("save"),
+      work: () => change(select.value, { add: [person.id] }),
+    });
+    await redraw();
+  };
+  const rows = person.groups.map(({ id, name }) => {
+    const act = () => change(id, { remove: [person.id] }).then(redraw);
+    return row(
+      el("a", { href: href("groups", { id }), text: name }),
+      "",
+      rowActions(name, [{ name: "leave", text: t("takeAway"), act, kind: "quiet", primary: true }]),
+    );
+  });
+  const next = others.length
+    ? button(t("person.addToGroup"), add, "", { data: { act: "join" } })
+    : el("a", { class: "button", href: href("groups"), text: t("newGroup") });
+  return listCard("groups", t("groups"), rows, t("person.noGroups"), next);
+}
+
+export async function fixedDesksCard(person, redraw) {
+  const [assignments, all] = await Promise.all([items(`assignments?user_id=${person.id}`), spaces()]);
+  const add = async () => {
+    const space = all.length > 1 ? spaceOf(await pick(words("assign"), t("space"), all)) : all[0];
+    if (space) await assign({ space, date: today(space.timezone) }, person).finally(redraw);
+  };
+  const rows = assignments.map((assignment) => {
+    const space = spaceOf(assignment.space_id);
+    const title = `${space?.name ?? assignment.space_id} · ${labelOf(assignment.space_id, assignment.seat_id)}`;
+    const action = (name, work, kind) => ({
+      name,
+      kind,
+      text: words(name),
+      act: () => work().finally(redraw),
+    });
+    return row(
+      title,
+      termsText(assignment),
+      space &&
+        rowActions(title, [
+          { ...action("giveAway", () => giveAway(assignment), "quiet"), primary: true },
+          action("end", () => end({ space }, assignment), "danger"),
+        ]),
+    );
+  });
+  const next =
+    all.length > 0 && !person.blocked_at && button(words("assign"), add, "", { data: { act: "assign" } });
+  return listCard("desks", words("title"), rows, t("person.noDesk"), next);
+}
+
+export async function passesCard(person, redraw) {
+  const holders = [`user_id=${person.id}`, ...person.groups.map(({ id }) => `group_id=${id}`)];
+  const balances = (await Promise.all(holders.map((holder) => items(`admin/passes?${holder}`)))).flat();
+  const rows = balances.map((balance) => {
+    const title = amountText(balance.balance, balance.unit);
+    const act = () => correct(balance).finally(redraw);
+    return row(
+      title,
+      [balance.group && holderText(balance), lotsText(balance)].filter(Boolean).join(" · "),
+      rowActions(title, [
+        { name: "correct", text: translate("passes.correct"), act, kind: "quiet", primary: true },
+      ]),
+    );
+  });
+  return listCard(
+    "passes",
+    translate("passes.title"),
+    rows,
+    translate("passes.noneOfPerson"),
+    button(translate("passes.grant"), () => grant([], person).finally(redraw), "", {
+      data: { act: "grant" },
+    }),
+    el("a", {
+      class: "button quiet",
+      href: hash("desk/passes", { user_id: person.id }),
+      text: translate("passes.ledger"),
+    }),
+  );
+}

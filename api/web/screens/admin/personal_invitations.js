@@ -1,0 +1,160 @@
+// Invites imported people into their accounts: by mail, or by a sheet of personal links.
+
+import { apiRequest } from "../../lib/api.js";
+import { card } from "../../lib/components.js";
+import { csvOf } from "../../lib/csv.js";
+import { el } from "../../lib/dom.js";
+import { saveFile } from "../../lib/download.js";
+import { apiLanguage, translate } from "../../lib/i18n.js";
+import { nameOf } from "../../lib/session.js";
+import { toast } from "../../lib/ui.js";
+import { button, copyField, field, fill, form, load, showOnce, t, ValidationError } from "./forms.js";
+import { here } from "./texts.js";
+
+const MAX_LISTED = 50; // links in the dialog; the sheet has all
+const MAX_COUNTED = 1000;
+
+/**
+ * Invite these people, or by default all who have no valid invitation. Shows the links that were not mailed.
+ *
+ * @param {string[] | null} userIds
+ */
+export async function invitePeople(userIds = null, byMail = true) {
+  const invitations = [];
+  try {
+    for (let remaining = 1; remaining; ) {
+      const body = { user_ids: userIds, by_mail: byMail, language: apiLanguage() };
+      const response = await apiRequest("POST", "/api/v1/admin/invitations/people", { body });
+      invitations.push(...response.body.items);
+      ({ remaining } = response.body);
+    }
+    if (!invitations.length) toast(t("newcomers.noneInvited"));
+  } finally {
+    // Links cannot be shown later, so those made before a failure are shown too.
+    const links = invitations.filter((invitation) => !invitation.mailed);
+    const mailed = invitations.length - links.length;
+    if (mailed) toast(t("newcomers.mailed", { count: mailed }));
+    if (links.length) await showLinks(links);
+  }
+}
+
+function showLinks(links) {
+  const until = here(links[0].expires_at);
+  if (links.length === 1)
+    return showOnce(nameOf(links[0]), t("invitedHint", { until }), links[0].url, t("done"));
+  const headings = [t("displayName"), t("column.email"), translate("app.login"), t("newcomers.link")];
+  const rows = links.map((link) => [link.display_name ?? "", link.email ?? "", link.login, link.url]);
+  const save = () => saveFile(csvOf([headings, ...rows]), "text/csv", "invitations.csv");
+  const listed = (link) => el("div", {}, el("b", { text: nameOf(link) }), copyField(nameOf(link), link.url));
+  return form({
+    title: t("newcomers.links"),
+    content: [
+      el("p", { text: t("newcomers.linksHint", { until }) }),
+      el("div", { class: "row" }, button(t("newcomers.sheet"), save, "", { data: { act: "sheet" } })),
+      links.length <= MAX_LISTED && links.map(listed),
+    ],
+    send: t("done"),
+    leave: false,
+  });
+}
+
+async function readNewcomers() {
+  const people = [];
+  let after = "";
+  do {
+    const { body } = await apiRequest("GET", `/api/v1/admin/users?joined=no&blocked=no&limit=200${after}`);
+    people.push(...body.items);
+    after = body.next ? `&cursor=${body.next}` : "";
+  } while (after && people.length < MAX_COUNTED);
+  return { people: people.slice(0, MAX_COUNTED), isComplete: !after };
+}
+
+/** Says how many have not joined and invites them; hidden while there are none. `onInvited` follows an invitation. */
+export function newcomersCard(onInvited = () => {}) {
+  const node = el("section", { class: "card stack", hidden: true, data: { newcomers: "" } });
+  const action = (name, userIds, kind) => {
+    const invite = async () => {
+      await invitePeople(userIds);
+      await Promise.all([redraw(), onInvited()]);
+    };
+    return button(t(`newcomers.${name}`), invite, kind, { data: { act: name } });
+  };
+  const redraw = () =>
+    load(node, async () => {
+      const { people, isComplete } = await readNewcomers();
+      const invited = people.filter((person) => person.invitation).map((person) => person.id);
+      const uninvited = people.length - invited.length;
+      const summary = [
+        t(isComplete ? "newcomers.count" : "newcomers.many", { count: people.length }),
+        isComplete && uninvited > 0 && invited.length > 0 && t("newcomers.uninvited", { count: uninvited }),
+        isComplete && !uninvited && t("newcomers.allInvited"),
+      ];
+      node.hidden = !people.length;
+      fill(
+        node,
+        el("p", { text: summary.filter(Boolean).join(" ") }),
+        el(
+          "div",
+          { class: "row" },
+          (uninvited > 0 || !isComplete) && action("invite", null, "main"),
+          invited.length > 0 && action("again", invited, ""),
+        ),
+      );
+    });
+  redraw();
+  return { node, redraw };
+}
+
+/** An import is what sets the address of an account that has not been joined. */
+function changeAddress({ login, email }) {
+  const input = el("input", {
+    type: "email",
+    name: "email",
+    value: email ?? "",
+    required: true,
+    autofocus: true,
+  });
+  return form({
+    title: t("person.changeEmail"),
+    content: field(t("column.email"), input, t("person.changeEmailHint")),
+    send: t("save"),
+    async work() {
+      const body = {
+        what: "people",
+        csv: csvOf([
+          ["login", "email"],
+          [login, input.value],
+        ]),
+      };
+      const [warning] = (await apiRequest("POST", "/api/v1/admin/import", { body })).body.warnings;
+      if (warning) throw new ValidationError(t(`line.${warning.code}`, warning));
+      return true;
+    },
+  });
+}
+
+/** The state of one person's invitation, on their page. */
+export function invitationCard(person, redraw) {
+  const { id, invitation } = person;
+  const action = (text, work, kind) => button(text, () => work().finally(redraw), kind);
+  const withdraw = () => apiRequest("DELETE", `/api/v1/admin/invitations/${invitation.id}`);
+  const status = invitation
+    ? t(invitation.mailed ? "person.mailed" : "person.linked", {
+        email: person.email,
+        until: here(invitation.expires_at),
+      })
+    : t("person.notInvited");
+  return card(
+    "person-invitation",
+    t("newcomers.notJoined"),
+    el("p", { text: status }),
+    el(
+      "div",
+      { class: "row" },
+      action(t(invitation ? "newcomers.inviteAgain" : "invite"), () => invitePeople([id]), "main"),
+      invitation?.mailed && action(t("person.getLink"), () => invitePeople([id], false), ""),
+      action(t("person.changeEmail"), () => changeAddress(person), ""),
+      invitation && action(t("withdraw"), withdraw, ""),
+    ),
+  );
+}

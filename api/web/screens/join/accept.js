@@ -1,0 +1,41 @@
+// A personal invitation: the owner of an imported account chooses its password, and goes on to book.
+
+import { logIn } from "../../lib/accounts.js";
+import { apiRequest } from "../../lib/api.js";
+import { labelled } from "../../lib/components.js";
+import { el } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { go } from "../../lib/route.js";
+import { nameOf } from "../../lib/session.js";
+import { passwordField } from "../account/password.js";
+import { formCard } from "./form.js";
+
+export function acceptCard(code, account) {
+  const { login, email } = account;
+  const password = passwordField("new-password", { name: "new", minlength: 8, maxlength: 128 });
+  let isAccepted = false; // should the log-in fail, only that is repeated
+  return formCard(
+    "join",
+    translate("join.welcome", { name: nameOf(account) }),
+    [
+      el("p", { class: "quiet", text: translate(email ? "join.chooseWithEmail" : "join.choose", { email }) }),
+      labelled(
+        translate("app.login"),
+        el("input", { name: "username", value: login, readonly: true, autocomplete: "username" }),
+      ),
+      labelled(
+        translate("app.newPassword"),
+        password.field,
+        el("span", { class: "quiet", text: translate("account.rule") }),
+      ),
+    ],
+    translate("join.start"),
+    async () => {
+      const body = { code, password: password.value() };
+      if (!isAccepted) await apiRequest("POST", "/api/v1/auth/invitation/accept", { body, signed: false });
+      isAccepted = true;
+      await logIn(login, body.password);
+      go("book");
+    },
+  );
+}

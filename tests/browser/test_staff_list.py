@@ -1,0 +1,177 @@
+"""From an empty cluster and a staff list to a working office, in few actions."""
+
+import csv
+import io
+from pathlib import Path
+
+import pytest
+import pytest_asyncio
+import yaml
+from playwright.async_api import expect
+
+from deskraft.demo import SAMPLE
+from tests.api.conftest import PASSWORD
+from tests.api.test_invitations import sends_mail
+from tests.api.test_personal_invitations import STAFF, import_people
+from tests.browser.booking import open_day
+from tests.browser.owners import MONDAY
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.test_first_run import at_step, bootstrapped, managed_spaces, visit
+
+MAX_ACTIONS = 35
+NAMES = ("Ada", "Boris", "Carla", "Dmitri", "Elena", "Farid", "Greta", "Hugo", "Ines", "Jonas")
+TEN_PEOPLE = "First name,Last name,Email,Team\n" + "".join(
+    f"{name},Berg,{name.lower()}@example.com,{'Sales' if number % 2 else 'Design'}\n"
+    for number, name in enumerate(NAMES)
+)
+# Counted in the page, so that no helper can act unseen: each click, and each field that is filled in or chosen.
+COUNT_ACTIONS = """() => {
+  window.actions = 0;
+  let filled = null;
+  addEventListener("click", (event) => { if (event.isTrusted && event.detail) window.actions += 1; }, true);
+  addEventListener("input", ({ target }) => {
+    if (target !== filled && !["checkbox", "radio"].includes(target.type)) window.actions += 1;
+    filled = target;
+  }, true);
+}"""
+
+
+@pytest_asyncio.fixture(loop_scope="module")
+async def empty_cluster(replica, tmp_path):
+    document = yaml.safe_load(SAMPLE.read_text())
+    document["bootstrap"]["spaces"] = []
+    (tmp_path / "cluster.yml").write_text(yaml.safe_dump(document))
+    async with bootstrapped(replica, tmp_path / "cluster.yml") as node:
+        yield node
+
+
+async def choose_file(page, text):
+    await page.locator("input[type=file]").set_input_files(
+        {"name": "staff.csv", "mimeType": "text/csv", "buffer": text.encode()}
+    )
+
+
+async def next_step(page, name):
+    await page.locator("#setup-next").click()
+    await at_step(page, name)
+
+
+async def set_up_office(page):
+    """Returns the sheet of personal links."""
+    await at_step(page, "name")
+    await page.locator("[name=name]").fill("Harbour Office")
+    await next_step(page, "hours")
+    await next_step(page, "desks")
+    await page.locator("[name=seats]").fill("A1-A20")
+    await page.locator("[data-act=addFloor]").click()
+    await page.locator("[name=seats]").last.fill("B1-B20")
+    await page.locator("[name=rooms]").last.fill("Room 1-2")
+    await next_step(page, "plan")
+    await next_step(page, "rules")
+    await next_step(page, "people")
+    ticks = await page.locator(".setup-steps li").evaluate_all(
+        "(steps) => steps.map((step) => step.dataset.done)"
+    )
+    assert ticks == ["true", "true", "true", "false", "true", "false"], "the plan was skipped"
+    await choose_file(page, TEN_PEOPLE)
+    await expect(page.get_by_label("Create the missing groups: Design, Sales")).to_be_checked()
+    await page.get_by_role("button", name="Import", exact=True).click()
+    await page.get_by_role("button", name="Invite all").click()
+    async with page.expect_download() as download:
+        await page.locator("[data-act=sheet]").click()
+    await page.locator("dialog button.main").click()
+    await next_step(page, "done")
+    sheet = Path(await (await download.value).path()).read_text("utf-8-sig")  # noqa: ASYNC240 - a few lines
+    return list(csv.DictReader(io.StringIO(sheet)))
+
+
+async def test_an_empty_cluster_becomes_a_working_office_in_35_actions(empty_cluster, open_page):
+    page = await visit(empty_cluster, open_page)
+    await page.evaluate(COUNT_ACTIONS)
+    await log_in(page, "admin", PASSWORD)
+    sheet = await set_up_office(page)
+    await page.get_by_role("link", name="See people").click()
+    await page.get_by_role("link", name="Ada Berg").click()
+    await page.locator("[data-act=assign]").click()
+    await page.locator("dialog [name=seat]").select_option("B3")
+    await page.locator("dialog button.main").click()
+    await expect(page.locator(".person-desks")).to_contain_text("B3")
+    await assert_accessible(page)
+    await page.locator("main nav").get_by_role("link", name="People").first.click()
+    await expect(page.locator("[data-person] .chip", has_text="Invited")).to_have_count(10)
+    await page.get_by_role("link", name="Boris Berg").click()
+    await page.locator("[data-act=grant]").click()
+    await page.locator("dialog [name=amount]").fill("10")
+    await page.locator("dialog button.main").click()
+    await expect(page.locator(".person-passes")).to_contain_text("10 desk days")
+    assert 25 <= await page.evaluate("actions") <= MAX_ACTIONS
+
+    (space,) = await managed_spaces(empty_cluster)
+    seats = [(seat["floor"], bool(seat.get("capacity"))) for seat in space["seats"]]
+    assert sorted(seats) == [("1", False)] * 20 + [("2", False)] * 20 + [("2", True)] * 2
+    await page.evaluate("(hash) => { location.hash = hash; }", f"#/admin/space?id={space['id']}")
+    await expect(page.locator("tr[data-seat=B3]")).to_contain_text("Floor 2")
+    await expect(page.locator("tr[data-seat=B3]").get_by_role("link")).to_have_text("Ada Berg")
+
+    assert [row["Username"] for row in sheet] == [name.lower() for name in NAMES]
+    link = "#" + sheet[2]["Personal link"].partition("#")[2]
+    carla = await visit(empty_cluster, open_page, link, device="phone")
+    await carla.locator("main [name=new]").fill(PASSWORD)
+    await assert_accessible(carla)
+    await carla.locator("main button[type=submit]").click()
+    await expect(carla.locator("#account")).to_be_visible()
+    await open_day(carla, space["id"], MONDAY)
+    await carla.locator("[data-state=free]").first.click()
+    async with carla.expect_response(lambda response: response.url.endswith("/api/v1/bookings")) as booked:
+        await carla.locator(".book-bar button.main").click()
+    assert (await booked.value).status == 201
+
+    later = await visit(empty_cluster, open_page, link)
+    await expect(later.locator("main")).to_contain_text("no longer valid")
+    await log_in(later, "Carla@example.com", PASSWORD)
+
+
+@pytest.mark.parametrize(("language", "device"), [("en", "desktop"), ("ru", "phone")])
+async def test_people_offers_the_import_and_invites_again(empty_cluster, open_page, language, device):
+    node = empty_cluster
+    await sends_mail(node)
+    page = await visit(node, open_page, "#/admin/people", language=language, device=device)
+    await log_in(page, "admin", PASSWORD)
+    await page.locator("[data-import=people]").first.click()
+    await choose_file(page, STAFF)
+    await page.locator("[name=create_groups]").uncheck()
+    await expect(page.locator("[data-code=cells-ignored]")).to_be_visible()
+    await assert_accessible(page)
+    await page.locator(".table-report button.main").click()
+    await page.locator("[data-newcomers] [data-act=invite]").click()
+    await expect(page.locator("[data-newcomers] [data-act=again]")).to_be_visible()
+    state = node.replica.state
+    first_ids = set(state.registration.invitations)
+    assert (len(first_ids), state.accounts.groups) == (3, {})
+    await page.go_back()
+    await page.locator("[data-person=oleg] [data-act=invite]").click()
+    await expect(page.locator(".toast", has_text="1")).to_be_visible()
+    assert len(first_ids & set(state.registration.invitations)) == 2
+    assert {invitation.language for invitation in state.registration.invitations.values()} == {language}
+    await assert_accessible(page)
+    await assert_no_sideways_scroll(page)
+
+
+async def test_a_persons_page_corrects_the_address_and_changes_groups(empty_cluster, open_page):
+    node = empty_cluster
+    await import_people(node, await node.admin())
+    oleg = node.replica.state.user_by_login_key("oleg")
+    page = await visit(node, open_page, f"#/admin/people?id={oleg.id}")
+    await log_in(page, "admin", PASSWORD)
+    await page.get_by_role("button", name="Change email address").click()
+    await page.locator("dialog [name=email]").fill("jo@example.com")
+    await page.locator("dialog button.main").click()
+    await expect(page.locator("dialog [role=alert]")).to_contain_text("another account")
+    await page.locator("dialog [name=email]").fill("titov@example.com")
+    await page.locator("dialog button.main").click()
+    await expect(page.locator(".person-account")).to_contain_text("titov@example.com")
+    await page.locator("[data-act=leave]").click()
+    await expect(page.locator(".person-groups li")).to_have_count(0)
+    await page.locator("[data-act=join]").click()
+    await page.locator("dialog button.main").click()
+    await expect(page.locator(".person-groups li")).to_contain_text("Research")
