@@ -12,7 +12,7 @@ from tests.api.test_outbox import newest_place, settled
 from tests.api.test_webhooks import ALLOWING
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import assert_accessible, log_in
+from tests.browser.pages import assert_accessible, log_in, row_action
 from tests.browser.test_admin import dialog, send, show
 
 NODE_CONFIG = ALLOWING
@@ -79,7 +79,7 @@ async def test_a_seat_is_out_of_service_for_a_time_by_the_clocks_of_its_space(no
     body = {"space_id": "york", "seat_id": "Y1", "starts_at": "2027-07-01T10:00:00-04:00"}
     assert (await node.post("/api/v1/bookings", body, alice)).status == 201
     await show(page, "space?id=york&tab=seats")
-    await page.get_by_role("button", name="Out of service: Desk Y1").click()
+    await row_action(page.locator("tr[data-seat=Y1]"), "outages")
     form = dialog(page)
     for name, value in (
         ("first", "2027-07-01"),
@@ -99,7 +99,7 @@ async def test_a_seat_is_out_of_service_for_a_time_by_the_clocks_of_its_space(no
     assert [each.reason for each in details.outages] == ["A new lamp"]
     page_of = await (await node.get("/api/v1/bookings", alice)).json()
     assert page_of["items"][0]["status"] == "confirmed"
-    await page.get_by_role("button", name="Out of service: Desk Y1").click()
+    await row_action(page.locator("tr[data-seat=Y1]"), "outages")
     await dialog(page).get_by_role("button", name="Remove").click()
     await expect(dialog(page)).to_contain_text("This affects no bookings.")
     await send(page, "Apply")
@@ -111,6 +111,7 @@ async def test_seats_and_spaces_are_retired_and_brought_back_by_keyboard(node: N
     booking = await book(node, token, "A3")  # else it would be deleted
     assert (await node.post(f"/api/v1/bookings/{booking['id']}/cancel", None, token)).ok
     await show(page, "space?id=hq&tab=seats")
+    await page.get_by_role("button", name="Actions: Desk A3").press("Enter")
     await page.get_by_role("button", name="Retire: Desk A3").press("Enter")
     await expect(dialog(page)).to_contain_text("This affects no bookings.")
     await dialog(page).get_by_role("button", name="Apply").press("Enter")
@@ -209,7 +210,7 @@ async def test_a_group_gets_a_zone_and_limits(node: Node, page: Page, open_page:
     await assert_accessible(page)
 
     await show(page, f"people?id={annie}")
-    await expect(page.locator("h1")).to_contain_text("Groups: Founders")
+    await expect(page.locator(".person-groups")).to_contain_text("Founders")
     await page.get_by_role("button", name="Edit: Berlin").click()
     await dialog(page).get_by_role("switch", name="Weekly limit").check()
     await dialog(page).locator("[name=weekly_minutes]").fill("10")
