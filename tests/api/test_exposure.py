@@ -22,7 +22,7 @@ from tests.api.test_events import listen, pages
 from tests.api.test_factors import access_token, enrol, next_code
 from tests.api.test_front_desk import id_of
 from tests.api.test_groups import GROUPS, kept
-from tests.api.test_invitations import INVITATIONS, REGISTER, options, set_to
+from tests.api.test_registration import INVITATIONS, REGISTER, options, set_to
 from tests.api.test_webhooks import HOOKS, allowing  # noqa: F401
 
 KIOSKS, ME = "/api/v1/spaces/hq/kiosks", "/api/v1/me"

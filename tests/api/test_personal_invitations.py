@@ -11,8 +11,8 @@ from deskraft.statemachine.accounts.password_recovery.model import AskReset
 from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS
 from scripts.tools.model.derived import differences
 from tests.api.conftest import PASSWORD, Node, expect_problem
-from tests.api.test_invitations import sends_mail, set_to
 from tests.api.test_password_recovery import reached
+from tests.api.test_registration import sends_mail, set_to
 
 IMPORT, INVITE, USERS = "/api/v1/admin/import", "/api/v1/admin/invitations/people", "/api/v1/admin/users"
 CHECK, ACCEPT, LOGIN = "/api/v1/auth/invitation/check", "/api/v1/auth/invitation/accept", "/api/v1/auth/login"

@@ -6,8 +6,8 @@ import pytest
 from playwright.async_api import expect
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_invitations import sends_mail
 from tests.api.test_password_recovery import NEW, mailed, reached
+from tests.api.test_registration import sends_mail
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

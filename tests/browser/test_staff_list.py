@@ -11,8 +11,8 @@ from playwright.async_api import expect
 
 from deskraft.demo import SAMPLE
 from tests.api.conftest import PASSWORD
-from tests.api.test_invitations import sends_mail
 from tests.api.test_personal_invitations import STAFF, import_people
+from tests.api.test_registration import sends_mail
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in

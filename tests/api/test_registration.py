@@ -1,0 +1,127 @@
+"""Registration by setting, and invitations, as clients see them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from deskraft.api.app import SERVICES
+from deskraft.statemachine.accounts.registration.model import AskToRegister
+from deskraft.statemachine.delivery.sinks.model import OpenSink
+from tests.api.conftest import PASSWORD, Node, expect_problem
+
+SETTINGS, OPTIONS = "/api/v1/admin/settings", "/api/v1/auth/options"
+INVITATIONS, REQUEST = "/api/v1/admin/invitations", "/api/v1/auth/invitation"
+REGISTER = "/api/v1/auth/register"
+
+
+async def set_to(node: Node, admin: str, **wanted: Any) -> None:
+    answer = await node.patch(SETTINGS, wanted, admin)
+    assert answer.status == 200, await answer.text()
+    body = await answer.json()
+    assert {name: body[name] for name in wanted} == wanted
+    assert await (await node.get(SETTINGS, admin)).json() == body
+
+
+async def sends_mail(node: Node) -> None:
+    """The leader of a cluster with a mail server has opened its sink."""
+    terms: dict[str, Any] = {
+        "scope": "x",
+        "key": None,
+        "fingerprint": b"",
+        "session_id": "",
+        "timeout_seconds": 1.0,
+    }
+    assert (await node.replica.execute(OpenSink("mail", "mail", from_beginning=False), **terms)).ok
+
+
+async def options(node: Node) -> tuple[str, bool]:
+    body = await (await node.get(OPTIONS)).json()
+    return body["registration"], body["invitation_by_mail"]
+
+
+async def test_closed_doors_tell_no_logins(node: Node) -> None:
+    admin = await node.admin()
+    await node.register("alice")
+    assert await options(node) == ("open", False)
+    await set_to(node, admin, registration="closed")
+    assert await options(node) == ("closed", False)
+    for login in ("alice", "nobody"):
+        answer = await node.post(REGISTER, {"login": login, "password": PASSWORD})
+        await expect_problem(answer, 403, "registration-closed")
+    await expect_problem(await node.post(INVITATIONS, {}, admin), 403, "registration-closed")
+    await expect_problem(await node.post(REQUEST, {"address": "a@example.org"}), 403, "registration-closed")
+
+
+async def test_an_invitation_is_a_link_for_one_person(node: Node) -> None:
+    admin = await node.admin()
+    await set_to(node, admin, registration="invitation")
+    body = {"login": "alice", "password": PASSWORD}
+    await expect_problem(await node.post(REGISTER, body), 403, "invitation-needed")
+    await node.post("/api/v1/admin/groups", {"id": "founders", "name": "Founders"}, admin)
+    answer = await node.post(INVITATIONS, {"groups": ["founders"]}, admin, Idempotency_Key="i1")
+    made = await answer.json()
+    assert (answer.status, made["uses_left"], made["by"]) == (201, 1, "admin")
+    assert made["url"].endswith(f"/#/join?invitation={made['code']}")
+    again = await node.post(INVITATIONS, {"groups": ["founders"]}, admin, Idempotency_Key="i1")
+    assert await again.json() == made, "a repeated request gets the same link"
+    assert (await (await node.get(INVITATIONS, admin)).json())["items"] == [made]
+    for wrong in ("", "x", made["code"][:-1]):
+        answer = await node.post(REGISTER, {**body, "invitation": wrong})
+        await expect_problem(answer, 403, "invitation-ended")
+    answer = await node.post(REGISTER, {**body, "invitation": made["code"]}, Idempotency_Key="r1")
+    assert answer.status == 201, await answer.text()
+    again = await node.post(REGISTER, {**body, "invitation": made["code"]}, Idempotency_Key="r1")
+    assert await again.json() == await answer.json()
+    token = (await node.tokens("alice"))["access_token"]
+    assert [each["id"] for each in (await (await node.get("/api/v1/me", token)).json())["groups"]] == [
+        "founders"
+    ]
+    assert (await (await node.get(INVITATIONS, admin)).json())["items"] == []
+    for method, path in ((node.get, INVITATIONS), (node.delete, f"{INVITATIONS}/x")):
+        await expect_problem(await method(path, token), 403, "forbidden")
+    await expect_problem(await node.delete(f"{INVITATIONS}/x", admin), 404, "invitation-not-found")
+
+
+async def test_a_mailed_invitation_is_seen_by_its_reader_alone(node: Node) -> None:
+    admin = await node.admin()
+    mailed = {"address": "ada@example.org"}
+    await expect_problem(await node.post(INVITATIONS, mailed, admin), 409, "no-mail")
+    await expect_problem(await node.patch(SETTINGS, {"confirm_by_mail": True}, admin), 409, "no-mail")
+    await sends_mail(node)
+    made = await (await node.post(INVITATIONS, mailed, admin)).json()
+    assert (made["address"], made["code"], made["url"]) == ("ada@example.org", None, None)
+    assert (await node.delete(f"{INVITATIONS}/{made['id']}", admin)).status == 204
+    await expect_problem(await node.post(INVITATIONS, {**mailed, "uses": 2}, admin), 422, "invalid-body")
+    await expect_problem(await node.post(INVITATIONS, {"address": "ada"}, admin), 422, "invalid-body")
+
+
+async def test_people_of_a_domain_ask_for_their_invitation(node: Node) -> None:
+    admin = await node.admin()
+    await sends_mail(node)
+    await set_to(node, admin, registration="domain", mail_domains=["example.org"])
+    assert await options(node) == ("domain", True)
+    await expect_problem(await node.post(REQUEST, {"address": "ada@example.com"}), 403, "address-not-welcome")
+    assert (await node.post(REQUEST, {"address": "ada@example.org", "language": "ru"})).status == 202
+    command = node.replica.commands[-1]
+    assert isinstance(command, AskToRegister)
+    code = node.client.app[SERVICES].invitation_secrets.new(command.invitation_id)  # as the mail has it
+    assert (await (await node.get(INVITATIONS, admin)).json())["items"] == [], "it is theirs"
+    body = {"login": "ada", "password": PASSWORD, "invitation": code}
+    assert (await node.post(REGISTER, body)).status == 201
+    token = (await node.tokens("ada"))["access_token"]
+    payload = await (await node.get("/api/v1/me/notifications", token)).json()
+    assert (payload["address"], payload["confirmed"], payload["kinds"]) == ("ada@example.org", True, [])
+
+
+async def test_settings_that_cannot_be(node: Node) -> None:
+    admin = await node.admin()
+    for wrong in (
+        {"registration": "domain"},
+        {"registration": "somebody"},
+        {"mail_domains": ["a b"]},
+        {"registration": "closed", "backups": None},
+    ):
+        await expect_problem(await node.patch(SETTINGS, wrong, admin), 422, "invalid-body")
+    await expect_problem(
+        await node.post(REQUEST, {"address": "ada@example.org"}), 409, "invitation-not-needed"
+    )
