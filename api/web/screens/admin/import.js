@@ -27,7 +27,8 @@ export default {
     const body = frame(container, page, `${t("import")}: ${t(`table.${kind}`)}`, back);
     load(body, async () => {
       const { items } = (await apiRequest("GET", "/api/v1/admin/spaces")).body;
-      fill(body, importForm({ spaces: spaceChoices(items), kind, spaceId, isFixed: true }));
+      const heading = el("h2", { class: "unseen", text: t("file") });
+      fill(body, heading, importForm({ spaces: spaceChoices(items), kind, spaceId, isFixed: true }));
     });
   },
 };
