@@ -232,7 +232,7 @@ async def test_a_phone_shows_five_people_and_steps_through_days(node: Node, open
     assert fifth and tabs and fifth["y"] + fifth["height"] <= tabs["y"]
     await expect(row(page, "alice").get_by_role("button")).to_have_text(["Отметить приход", "⋯"])
     await act(page, "carol", "menu")
-    await booked(node, dave, "B1", MONDAY, 18)
+    await booked(node, (await node.tokens("dave"))["access_token"], "B1", MONDAY, 18)
     await expect(rows).to_have_count(6)
     await expect(row(page, "carol").locator("[data-act=cancel]")).to_be_in_viewport(ratio=1)
     await assert_accessible(page)

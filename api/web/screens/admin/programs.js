@@ -97,7 +97,11 @@ function keysCard(keys, draw) {
     t("keys"),
     el("p", { class: "note", text: t("keys.hint") }),
     keys.length ? el("ul", { class: "admin-list" }, keys.map(row)) : el("p", { text: t("keys.none") }),
-    button(t("keys.rotate"), () => rotate(keys.at(-1)).then(draw)),
+    el(
+      "div",
+      { class: "row" },
+      button(t("keys.rotate"), () => rotate(keys.at(-1)).then(draw)),
+    ),
   );
 }
 
@@ -113,7 +117,7 @@ function show(container) {
       const [services, keys] = await Promise.all([apiRequest("GET", SERVICES), apiRequest("GET", KEYS)]);
       fill(
         body,
-        el("p", { text: t("programs.hint") }),
+        el("p", { class: "note", text: t("programs.hint") }),
         el(
           "div",
           { class: "panels" },

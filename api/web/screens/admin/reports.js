@@ -224,6 +224,7 @@ export default {
               : bars(report.rows, by.value),
           );
         });
+      fill(container.querySelector(".view-head .acts"), csv);
       what.addEventListener("change", () => offer(by.value));
       for (const each of [what, space, kind, by, from, to]) each.addEventListener("change", draw);
       fill(
@@ -237,7 +238,6 @@ export default {
           field(t("from"), from),
           field(t("to"), to),
           field(t("cut"), by),
-          csv,
         ),
         shown,
       );
