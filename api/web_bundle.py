@@ -18,6 +18,7 @@ from __future__ import annotations
 import json
 import posixpath
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
@@ -48,6 +49,10 @@ _CODE_TOKEN = re.compile(
 _TEMPLATE_TOKEN = re.compile(r"\\.|`|\$\{", re.DOTALL)
 _HIDDEN = re.compile(r"`#(\d+)#`")
 _QUOTED = re.compile(r'"([\w.-]+)"')
+_NAMED_IMPORT = re.compile(r"const\{([\w,:]+)\}=(\w+);")  # minified
+# Names that a bundle must not declare: its own, and the browser's globals. A browser test finds missing ones.
+_RESERVED = frozenset({"shared", "styles", "find", "origin"})
+_SHORT_KEY = re.compile(r'\bt\("([\w.-]+)"')  # without its prefix: `t` of screens/admin/forms.js adds it
 _TEMPLATE = re.compile(r"`([\w.-]+)\$\{")  # begins a key that is put together: `app.${connection}`
 
 
@@ -72,7 +77,7 @@ class Bundle:
     ) -> None:
         """`url` is where the first bundle is served. Of keys that are put together, those that are late are left to the next bundle.
 
-        A later bundle leaves to the next the keys with the prefix `leaves`, unless its scripts name them, with or without it.
+        A later bundle leaves to the next the keys with the prefix `leaves`, unless its scripts name them, whole or through `t`.
         With `only_named` it leaves all keys that are late and that its scripts do not name.
         Without words its dictionaries are empty, and the caller delivers `words`.
         """
@@ -89,7 +94,8 @@ class Bundle:
         scripts = "\n".join(self._bodies.values())
         self.words = {path: self._used_texts(path, scripts) for path in self._dictionaries}
         parts = _dictionaries({path: words if with_words else {} for path, words in self.words.items()})
-        parts += [f"const {_name(path)} = (()=>{{{body}}})();" for path, body in self._bodies.items()]
+        bodies = {_name(path): body for path, body in self._bodies.items()}
+        parts += _modules(bodies, [_name(path) for path in self._shared])
         own, shared = (", ".join(map(_name, paths)) for paths in (self._bodies, self._shared))
         if earlier is None:
             parts.append(f"export const shared = {{ {own} }};")
@@ -139,13 +145,13 @@ class Bundle:
         if self._earlier:
             stems = tuple(each for each in put_together if each != self._leaves)
 
+            short_keys = frozenset(_SHORT_KEY.findall(scripts))
+
             def is_wanted(key: str) -> bool:
                 if self._only_named:
                     return key in used_keys or not self._is_late(key)
                 short = key.removeprefix(self._leaves)
-                return short == key or any(
-                    each in used_keys or each.startswith(stems) for each in (key, short)
-                )
+                return short == key or short in short_keys or key in used_keys or key.startswith(stems)
 
             taken = {key for each in self._earlier for key in each.words[path]}
             return {key: text for key, text in words.items() if key not in taken and is_wanted(key)}
@@ -154,6 +160,41 @@ class Bundle:
             for key, text in words.items()
             if key in used_keys or (key.startswith(put_together) and not self._is_late(key))
         }
+
+
+def _modules(bodies: Mapping[str, str], earlier: list[str]) -> list[str]:
+    """A constant for each module. A name that several modules import is declared once, right after its module."""
+    modules = {*bodies, *earlier}
+    imports = Counter(
+        (name, module)
+        for body in bodies.values()
+        for names, module in _NAMED_IMPORT.findall(body)
+        for name in names.split(",")
+        if module in modules and name.isidentifier() and name not in modules | _RESERVED
+    )
+    source_of: dict[str, str] = {}
+    for (name, module), count in imports.most_common():
+        if count > 1:
+            source_of.setdefault(name, module)
+
+    def declaration(names: list[str], module: str) -> str:
+        return f"const{{{','.join(names)}}}={module};" if names else ""
+
+    def own_import(match: re.Match[str]) -> str:
+        return declaration(
+            [name for name in match[1].split(",") if source_of.get(name) != match[2]], match[2]
+        )
+
+    def common(module: str) -> str:
+        return declaration([name for name, source in source_of.items() if source == module], module)
+
+    return [
+        *filter(None, map(common, earlier)),
+        *(
+            f"const {module} = (()=>{{{_NAMED_IMPORT.sub(own_import, body)}}})();{common(module)}"
+            for module, body in bodies.items()
+        ),
+    ]
 
 
 def _dictionaries(words: Mapping[str, dict[str, Any]]) -> list[str]:

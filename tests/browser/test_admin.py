@@ -309,7 +309,7 @@ async def test_a_mail_gets_other_words(cluster: ProcessCluster, open_page: OpenP
     """Tried before it is used, and taken back."""
     page = await as_admin(open_page, cluster)
     await show(page, "mails")
-    row = page.locator("li[data-kind=moved]")
+    row = page.locator("tr[data-kind=moved]")
     await row.get_by_role("button", name="Edit").click()
     form = dialog(page)
     await form.get_by_label("Opening paragraph").fill("{usual} Ring twice at {space}.")

@@ -17,6 +17,7 @@ from playwright.async_api import Browser, Page, Route, expect
 
 from deskraft.api.app import SERVICES
 from deskraft.api.delivery.events.hub import EventHub
+from deskraft.api.static_site import Site
 from deskraft.demo import SAMPLE
 from deskraft.demo_world import furnish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
@@ -315,3 +316,17 @@ async def test_the_page_works_unbundled(unbundled: Node, open_page: OpenPage) ->
     await expect(page.locator(FREE).first).to_be_visible()
     await page.evaluate("location.hash = '#/cluster'")
     await expect(page.locator("main h1")).to_have_text("Cluster")
+
+
+async def test_no_bundle_hides_a_global_of_the_browser(open_page: OpenPage) -> None:
+    """Imports that modules share are declared for a whole bundle, where they would hide `history` or `location` from the others."""
+    declared = {
+        name
+        for address, file in Site().files.items()
+        if address.endswith(".js")
+        for names in re.findall(r"(?m)(?:^|\}\)\(\);)const\{([\w,]+)\}=\w+;$", file.body.decode())
+        for name in names.split(",")
+    }
+    assert {"el", "translate"} <= declared
+    page = await open_page("about:blank")
+    assert await page.evaluate("names => names.filter((name) => name in window)", sorted(declared)) == []
