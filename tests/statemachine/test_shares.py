@@ -220,7 +220,7 @@ def test_a_blocked_follower_gives_way(version: int, fair: bool) -> None:
 
 
 @BOTH_VERSIONS
-def test_dead_letters_of_one_account_push_out_nothing(version: int, fair: bool) -> None:
+def test_dead_letters_of_one_account_push_out_only_its_own(version: int, fair: bool) -> None:
     office = Office(version)
     assert office.do(HOOK, session="s-root").ok
     outcomes = [office.meet(user, ()) for user in ("ann", "eve", "eve", "eve", "eve", "bob")]
@@ -239,7 +239,7 @@ def test_dead_letters_of_one_account_push_out_nothing(version: int, fair: bool) 
     [("MAX_LEDGER_LINES_PER_HOLDER", TEAM), ("MAX_LEDGER_LINES", AccountKey("ann", "", "day"))],
     ids=["group", "all"],
 )
-def test_ledger_lines_of_one_account_push_out_only_its_own(
+def test_ledger_lines_of_one_account_push_out_nothing(
     limit: str, payer: AccountKey, version: int, fair: bool
 ) -> None:
     world = selling()

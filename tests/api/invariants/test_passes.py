@@ -7,14 +7,19 @@ from collections import Counter
 import pytest
 from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.stateful import run_state_machine_as_test
+from msgspec.structs import replace
 
+from deskraft.statemachine.booking import cutoff
 from deskraft.statemachine.booking.bookings import cancellation, placement
 from deskraft.statemachine.booking.moves import relocation
-from deskraft.statemachine.booking.passes import refunds
+from deskraft.statemachine.booking.passes import bills, refunds, settlement
 from scripts.tools.seeds import FIXED_SEED, seed_of_run
+from tests.api.invariants.features.charging import Charging
 from tests.api.invariants.features.passes import Passes
 from tests.api.invariants.features.room_hours import RoomHours
-from tests.api.invariants.runs import search
+from tests.api.invariants.machine import ViolationError
+from tests.api.invariants.model import STAFF
+from tests.api.invariants.runs import Script, search
 
 SITUATIONS = ("no-pass", "paid for a move", "passes of a cancelled booking", "passes of a released booking")
 
@@ -27,13 +32,56 @@ class ClocksGoBack(Passes):
     start, timezone = "2027-10-30T08:05:00+02:00", "Europe/Berlin"
 
 
+class ChargingInSpring(Charging):
+    start, timezone = ClocksGoForward.start, ClocksGoForward.timezone
+
+
 def test_passes_add_up():
     reached = search(FIXED_SEED, batches=1, features=(Passes,))
     assert not [each for each in SITUATIONS if not reached[each]]
 
 
-def test_passes_add_up_when_the_clocks_change():
-    assert search(FIXED_SEED, batches=1, features=(ClocksGoForward,))["paid for a move"]
+def test_the_principles_hold_when_the_clocks_change():
+    reached = search(FIXED_SEED, batches=1, features=(ChargingInSpring,))
+    assert reached["refunded room_hour"] and reached["refunded day"]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("feature", [Charging, ChargingInSpring])
+def test_the_principles_hold_in_many_sequences(feature):
+    search(seed_of_run(), batches=20, shrink=True, features=(feature,))
+
+
+def leave_early_and_come_back():
+    office = type("Script", (Charging, Script), {"reached": Counter()})()
+    try:
+        office.set_room_rules({"cancel_cutoff_minutes": 180}, 0)
+        older = office.take("bob", "R1", 33, 35, by=STAFF)
+        office.set_zones((30, 60))
+        office.change(older, "R1", 33, 36, by=STAFF)
+        meeting = office.take("ann", "R1", 9, 14, by=STAFF)
+        office.go_to(office.at(9.5))
+        office.end("ann", meeting)
+        office.change(office.take("ann", "R1", 11, 14, by=STAFF), "R1", 58, 60, by=STAFF)
+    finally:
+        office.teardown()
+
+
+@pytest.mark.parametrize(
+    ("owner", "name", "defect", "violation"),
+    [
+        (cutoff, "refundable_from", lambda *_: 0, "cutoff-evaded"),
+        (settlement, "_reuse_forfeited", lambda _, payment: (payment, []), "paid-twice"),
+        (settlement, "_rebook", lambda _, __, paid, item: replace(paid, day=item.day), "ledger-differs"),
+        (bills, "outside", lambda dues, *_: dues, "pays-for-more-than-it-adds"),
+    ],
+)
+def test_a_broken_principle_is_found(monkeypatch, owner, name, defect, violation):
+    leave_early_and_come_back()
+    monkeypatch.setattr(owner, name, defect)
+    with pytest.raises(ViolationError, match=violation):
+        leave_early_and_come_back()
 
 
 @pytest.mark.nightly

@@ -16,10 +16,11 @@ from deskraft.statemachine.booking.passes.model import (
     Lot,
     PassAccount,
 )
-from deskraft.statemachine.booking.series.model import BookSeries
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.store.timers import LOT_DUE
+from deskraft.statemachine.spaces.spaces.model import SeatDetails
+from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE
 from scripts.tools.benchmarks.worst.office import (
     EMPTY_DAY,
     GENEROUS,
@@ -70,7 +71,7 @@ def _import(office: Office) -> Command:
 
 
 @command(BookSeries, "paid from many groups", by=REGULAR)
-def _paid_series(office: Office) -> Command:
+def _paid_series(office: Office) -> BookSeries:
     state, groups = office.state, office.groups[: limits.MAX_GROUPS_PER_USER]
     put_groups(state, ApplyContext(state.index, office.now_ms), REGULAR, tuple(sorted(groups)))
     policy = OwnPolicy(SPACE, replace(GENEROUS, passes_required=True))
@@ -80,6 +81,22 @@ def _paid_series(office: Office) -> Command:
     weeks = range(office.size.request(limits.MAX_SERIES_BOOKINGS))
     items = tuple(office.want(f"paid{week}", 0, cell(EMPTY_DAY + 7 * week), 7 * 24) for week in weeks)
     return BookSeries(series_id="paid", rule="FREQ=WEEKLY", items=items, whole=True)
+
+
+@command(CancelSeries, "refunded to many lots", by=REGULAR)
+def _cancel_paid_series(office: Office) -> Command:
+    office.prepare(_paid_series(office), REGULAR)
+    return CancelSeries("paid", "", "")
+
+
+@timer(REFUND_DUE, "kept bookings of a retired seat end")
+def _refund_lost_time(office: Office) -> None:
+    state, series = office.state, _paid_series(office)
+    office.prepare(series, REGULAR)
+    state.put_seat_details(SeatDetails(SPACE, "s0", "Desk 0", retired=True))
+    for item in series.items:
+        state.passes.put_payment(replace(state.passes.payments[item.booking_id], affected_ms=office.now_ms))
+        state.timers.set(REFUND_DUE + item.booking_id, office.now_ms)
 
 
 @command(DeleteAccount, "with a full ledger")

@@ -82,8 +82,8 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
             is_required[event.space.id] = event.rules.policy.passes_required
         elif isinstance(event, SeatBooked) and is_required.get(event.booking.space_id):
             booking = event.booking
-            if booking.space_id == rooms.ROOMS:  # a room shares its passes with no other booking
-                is_unpaid = booking.id not in spent_on
+            if booking.space_id == rooms.ROOMS:  # a room shares no passes, but may take over forfeited ones
+                is_unpaid = booking.id not in spent_on and booking.id not in state.passes.payments
             else:
                 is_unpaid = (
                     state.bookings.by_id.get(booking.id) == booking
