@@ -2,7 +2,7 @@
 
 from deskraft.api.delivery.notifications import inbox
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import good
+from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_rooms import office
 
 __all__ = ["office"]
@@ -52,3 +52,16 @@ async def test_the_read_marker_only_advances_and_never_covers_the_future(office)
     assert await mark(index) == await mark(1) == index
     assert index < await mark(10**12) < (await office.get(INBOX))["index"]
     assert (await office.get(INBOX, office.bob))["read_index"] == 0
+
+
+async def test_an_attendee_hears_of_a_closed_room(office):
+    await office.book("B1", subject="Budget", attendees=[{"user_id": office.bob_id}])
+    path, change = f"{HQ}/seats/B1", {"retired": True, "reason": "Painting"}
+    problem = await (await office.node.patch(path, change, office.admin)).json()
+    consent = {"affected_token": problem["affected"]["token"], "if_affected": "keep"}
+    await good(await office.node.patch(path, change | consent, office.admin))
+    await office.node.register("carol")  # an entry, in which attendees are notified
+    assert await items(office, office.bob) == [
+        ("meeting.affected", "Budget", None),
+        ("meeting.notified", "Budget", None),
+    ]

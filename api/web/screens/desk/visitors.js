@@ -37,7 +37,7 @@ export function visitorsSection(items, text) {
     el(
       "section",
       { class: "card desk-visitors", "aria-labelledby": "desk-visitors" },
-      el("h3", { id: "desk-visitors", text: translate("desk.visitors", { count: visits.length }) }),
+      el("h2", { id: "desk-visitors", text: translate("desk.visitors", { count: visits.length }) }),
       el("ul", { class: "plain" }, visits.map(row)),
     ),
   ];
