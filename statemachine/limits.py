@@ -217,6 +217,7 @@ MEETING_SHARE = 1  # one organiser may hold as many of a member's lists as stay 
 MAX_INVITATIONS_PER_MAILBOX = 20  # to one guest in a day, from all users: withheld
 MAX_RECIPIENTS_PER_DAY = 1_000  # of one organiser's meeting emails; further people's wait for the next day
 INVITATION_BURST_PER_USER = 12  # emails of a day from one organiser to one person that go without a pause
+MAX_MEETING_REMINDERS_PER_USER = 12  # in a day, of one organiser's meetings; further ones are not sent
 FIRST_INVITATION_PAUSE_MS = 15_000  # before the next such email; each further one doubles it
 MAX_INVITATION_PAUSE_MS = 3600 * 1000  # the longest pause between such emails
 ERASED_MEETINGS_PER_ENTRY = 10  # lists that an erased member leaves; the rest in the next entry

@@ -36,17 +36,17 @@ class _Words(NamedTuple):
 _WORDS: dict[Literal["ru", "en"], _Words] = {
     "ru": _Words(
         "Это были не вы?",
-        "Кто-то указал ваш адрес, чтобы получать письма о бронях. "
-        "Если это были не вы, нажмите кнопку, и полгода коды сюда приходить не будут.",
+        "Кто-то указал ваш адрес, чтобы получать письма о бронях или пригласить вас на встречу. "
+        "Если это были не вы, нажмите кнопку, и полгода коды и приглашения сюда приходить не будут.",
         "Это не я",
-        "Готово. Полгода коды сюда приходить не будут. Страницу можно закрыть.",
+        "Готово. Полгода коды и приглашения сюда приходить не будут. Страницу можно закрыть.",
     ),
     "en": _Words(
         "Didn’t request this?",
-        "Someone entered your address to get emails about desk bookings. "
-        "If it wasn’t you, press the button and we will stop sending codes here for six months.",
+        "Someone entered your address to get emails about bookings, or to invite you to a meeting. "
+        "If it wasn’t you, press the button and we will stop sending codes and invitations here for six months.",
         "This was not me",
-        "Done. We will not send codes here for six months. You can close this page.",
+        "Done. We will not send codes or invitations here for six months. You can close this page.",
     ),
 }
 _STYLE = (

@@ -8,6 +8,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from icalendar import Calendar
+from msgspec.structs import replace
 
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.mail import itip
@@ -18,7 +19,11 @@ from deskraft.statemachine.accounts.choices.model import Device, OwnChoices
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.delivery.notifications.rules import devices_to_notify
-from deskraft.statemachine.limits import INVITATION_BURST_PER_USER, MAX_ADDRESSES_PER_DAY
+from deskraft.statemachine.limits import (
+    INVITATION_BURST_PER_USER,
+    MAX_ADDRESSES_PER_DAY,
+    MAX_MEETING_REMINDERS_PER_USER,
+)
 from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.model.derived import differences
 from scripts.tools.servers.calendar_client import CalendarClient
@@ -399,6 +404,17 @@ async def test_attendees_are_reminded_at_their_own_times_and_in_their_browsers(t
         assert pushed() == ["AttendeeReminded"] * ("bob" in names)
     assert team.last["bob"].message["Subject"].startswith("Starting soon: Budget")
     assert "Your meeting starts in 15 minutes" in team.last["bob"].body("plain")
+
+
+async def test_one_organiser_causes_a_colleague_few_reminders(team):
+    settings = team.state.notifications.settings[team.ids["bob"]]
+    team.state.notifications.put_settings(replace(settings, kinds=(), remind_minutes=24 * 60))
+    team.state.notifications.drop_settings(team.ids["alice"])
+    for hour in range(MAX_MEETING_REMINDERS_PER_USER // 2 + 1):
+        for seat_id in ("D1", "D2"):
+            await team.book("bob", start=f"2026-11-23T{14 + hour}:00", seat_id=seat_id)
+    await team.wait(10 * 3600)
+    assert await team.mails() == {"bob": MAX_MEETING_REMINDERS_PER_USER}
 
 
 async def test_attendees_hear_of_a_closed_room(team):

@@ -55,6 +55,21 @@ async def test_a_weekly_meeting_skips_the_days_that_are_taken(run, office):
     assert len(json.loads(await run("room", "invitations", "--json", by="bob"))["items"]) == 2
 
 
+async def test_a_weekly_meeting_is_changed_and_declined_as_a_whole(run):
+    made = json.loads(
+        await run("room", "book", *WHEN, "--guest", "Ada", "--rule", "FREQ=WEEKLY;COUNT=3", "--json")
+    )
+    second = made["items"][1]["booking"]["id"]
+    change = "room", "change", made["id"]
+    shown = await run(*change, "--title", "Plans", "--with", "bob", "--remove", "Ada", "--from", second)
+    assert "2026-12-08" in shown and "bob" in shown and "Ada" not in shown
+    assert (await run("room", "invitations", by="bob")).count("Plans") == 2
+    assert "all dates" in await run("room", "decline", second, "--series", by="bob")
+    assert "No invitations" in await run("room", "invitations", by="bob")
+    assert "give --title" in await run(*change, status=2)
+    assert "has no booking" in await run(*change, "--with", "bob", "--from", "b1", status=2)
+
+
 async def test_a_named_room_says_why_not_and_skips_a_first_day_that_is_taken(run, office):
     await office.book("A1", 14, token=office.bob)
     crowd = "--guest", "Ada", "--guest", "Vera", "--guest", "Oleg"

@@ -5,7 +5,6 @@ from collections import Counter, defaultdict
 from contextlib import AsyncExitStack
 from datetime import UTC, datetime, timedelta
 
-import pytest
 from playwright.async_api import expect
 
 from deskraft.client._async_client import Client
@@ -28,12 +27,8 @@ SPACE = {
 }
 
 
-@pytest.fixture
-def first_day():
-    return (datetime.now(UTC) + timedelta(days=2)).date()
-
-
-async def test_a_weekly_meeting_with_colleagues_and_a_guest(tmp_path, open_page, first_day):
+async def test_a_weekly_meeting_with_colleagues_and_a_guest(tmp_path, open_page):
+    first_day = (datetime.now(UTC) + timedelta(days=2)).date()
     async with AsyncExitStack() as stack:
         server = await stack.enter_async_context(mail_server())
         smtp = {
@@ -87,6 +82,10 @@ async def test_a_weekly_meeting_with_colleagues_and_a_guest(tmp_path, open_page,
         link = re.search(f"{PAGE}(/decline/\\S+)", invitation.body("plain"))[1]
         guest = await open_page(cluster.urls[1] + link, device="phone")
         await expect(guest.get_by_role("button", name="Only this date")).to_have_count(10)
+        desk = await open_page(f"{cluster.urls[2]}/#/desk?date={first_day}", timezone="Europe/Berlin")
+        await log_in(desk, ADMIN_LOGIN, ADMIN_PASSWORD)
+        await desk.locator("main [type=search]").fill("vera")
+        await expect(desk.locator("[data-visitor]")).to_contain_text(["Vera"])
         await answer_for(page, 3, "cancel", "Only this one", 9)
         await check(everyone, 9)
         await answer_for(page, 0, "cancel", "All dates (9)", 0)

@@ -73,11 +73,14 @@ def series_email(
     if _series_entry(event, state) is None:
         remarks.append(_IMPORT[language])
     reason = email.facts[-1:] if getattr(event, "reason", "") else ()
+    heading = mail_content.title_fact(state, language, first)
+    if state.spaces.is_room(first.space_id, first.seat_id):
+        heading = email.facts[: len(heading) + 1]  # with the room
     return replace(
         email,
         subject=AND_MORE[language].format(usual=email.subject, more=more) if more else email.subject,
         facts=(
-            *mail_content.title_fact(state, language, first),
+            *heading,
             *date_facts(bookings, state, language),
             *reason,
         ),

@@ -6,7 +6,10 @@ A member is reminded at the lead time of their own settings. Guests have no sett
 from __future__ import annotations
 
 from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected
+from deskraft.statemachine.booking.rooms.invitations import QUEUE_WORK, count_email
 from deskraft.statemachine.booking.rooms.model import AttendeeAffected, AttendeeReminded, Meeting
+from deskraft.statemachine.delivery.address_consent import rules as address_consent
+from deskraft.statemachine.limits import MAX_MEETING_REMINDERS_PER_USER
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -49,7 +52,8 @@ def remind(tables: Tables, context: ApplyContext, booking: Booking, meeting: Mee
     """Emit the reminders that are due, and schedule the next."""
     for attendee in meeting.attendees if booking.start_cell * CELL_MS > context.now_ms else ():
         due_ms = _reminder_ms(tables, booking, attendee.user_id)
-        if attendee.status == "invited" and meeting.remind_at_ms <= due_ms <= context.now_ms:
+        is_due = attendee.status == "invited" and meeting.remind_at_ms <= due_ms <= context.now_ms
+        if is_due and _count_reminder(tables, context, booking.user_id, attendee.user_id):
             context.record(AttendeeReminded(booking, attendee.user_id, context.now_ms))
     tables.meetings.set_reminder(booking.id, 0)
     tables.meetings.set_reminder(booking.id, next_reminder_ms(tables, context, meeting))
@@ -65,6 +69,14 @@ def reschedule_reminders(tables: Tables, context: ApplyContext, user_id: str) ->
         scheduled_ms = tables.meetings.by_booking[booking_id].remind_at_ms
         if due_ms > context.now_ms and not 0 < scheduled_ms <= due_ms:
             tables.meetings.set_reminder(booking_id, due_ms)
+
+
+def _count_reminder(tables: Tables, context: ApplyContext, organiser_id: str, user_id: str) -> bool:
+    """Count a reminder, unless the organiser's meetings have caused the member too many today."""
+    context.work += QUEUE_WORK
+    counter, now_ms = address_consent.counter_key("reminders", organiser_id, user_id), context.now_ms
+    is_spent = address_consent.spent_until_ms(tables, counter, MAX_MEETING_REMINDERS_PER_USER, now_ms)
+    return not is_spent and count_email(tables, counter, organiser_id, now_ms) == now_ms
 
 
 def _reminder_ms(tables: Tables, booking: Booking, user_id: str) -> int:

@@ -196,15 +196,20 @@ def send(tables: Tables, context: ApplyContext, key: str) -> None:
 def _take_turn(tables: Tables, pending: PendingInvitation, organiser_id: str, now_ms: int) -> int:
     """Count an email if it may go now. Returns the time from which it may."""
     sent = address_consent.counted(tables, pending.counter)
-    if sent is None:  # a new counter, of which each organiser has a share
-        recipients = address_consent.counter_key("recipients", organiser_id)
-        if due_ms := address_consent.spent_until_ms(tables, recipients, MAX_RECIPIENTS_PER_DAY, now_ms):
-            return due_ms
-        address_consent.count_key(tables, recipients, now_ms)
-    else:
+    if sent is not None:
         pauses = range(sent.count + 1 - pending.burst)
         wait_ms = sum(min(FIRST_INVITATION_PAUSE_MS << pause, MAX_INVITATION_PAUSE_MS) for pause in pauses)
         if (due_ms := sent.since_ms + min(wait_ms, address_consent.DAY_MS)) > now_ms:
             return due_ms
-    address_consent.count_key(tables, pending.counter, now_ms)
+    return count_email(tables, pending.counter, organiser_id, now_ms)
+
+
+def count_email(tables: Tables, counter: str, organiser_id: str, now_ms: int) -> int:
+    """Count an email, unless it needs a new counter and the organiser has used their share of those. Returns the time from which it may go."""
+    if address_consent.counted(tables, counter) is None:
+        recipients = address_consent.counter_key("recipients", organiser_id)
+        if due_ms := address_consent.spent_until_ms(tables, recipients, MAX_RECIPIENTS_PER_DAY, now_ms):
+            return due_ms
+        address_consent.count_key(tables, recipients, now_ms)
+    address_consent.count_key(tables, counter, now_ms)
     return now_ms

@@ -122,8 +122,10 @@ def refusal_of_lists(
 ) -> Outcome | None:
     """Why these people cannot be the attendees of all these bookings, which have one organiser."""
     meetings = [tables.meetings.by_booking.get(booking.id) for booking in bookings]
-    fault = next(filter(None, (_check_not_over(context, booking) for booking in bookings)), None)
-    if fault := fault or _check_invitees(tables, context, invitations, bookings[0].user_id, meetings):
+    for booking in bookings:
+        if (fault := _check_not_over(context, booking)) is not None:
+            return context.refuse(fault)
+    if fault := _check_invitees(tables, context, invitations, bookings[0].user_id, meetings):
         return context.refuse(fault)
     keys = [identity_of(invitee) for invitee in invitations.invitees]
     for booking, meeting in zip(bookings, meetings, strict=True):

@@ -30,10 +30,13 @@ from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 from deskraft.node.delivery.transports.webhook import WebhookPoster
 from deskraft.statemachine.accounts.choices.model import AddDevice, Device, SetDeputies
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import BookRoom, DeclineMeeting, Invitations, Invitee
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.spaces.spaces.model import SeatDetails
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import FREE_CELL, World
 from scripts.tools.servers.receiver import Receiver, receiving, responding
 from tests.statemachine.test_choices import book_for
@@ -180,3 +183,26 @@ async def test_a_failing_device_does_not_repeat_the_message_for_the_others() -> 
         failing.behave = responding(403)
         assert await result.of_last() == [Rejected("answered 403")]
         assert (len(result.receiver.received), len(failing.received)) == (1, 2)
+
+
+async def test_an_attendee_gets_the_invitation_and_the_organiser_the_decline() -> None:
+    async with push_service() as result:
+        world = result.world
+        for version in range(3, VERSION + 1):
+            assert world.do(RaiseVersion(version)).ok
+        world.state.put_seat_details(SeatDetails("hq", "A1", "A1", kind="room", capacity=4))
+        result.do(AddDevice(device(result.receiver)), "bob")
+        request = BookFor("", "", "", world.booking("m1"), subject="Budget")
+        for command, user in (
+            (BookRoom(request, Invitations((Invitee("bob"),))), "ann"),
+            (DeclineMeeting("m1"), "bob"),
+        ):
+            result.do(command, user)
+            await result.of_last()
+            world.batch()
+            await result.of_last()
+        titles = [json.loads(decrypted(sent.body))["title"] for sent in result.receiver.received]
+        assert [title.partition(" · ")[0] for title in titles] == [
+            "Invitation: Budget",
+            "bob declined: Budget",
+        ]

@@ -128,7 +128,13 @@ class Rooms(Machine):
     def move_meeting(self, pick, seat, hour):
         name, before = self._pick(pick)
         wanted = replace(before, seat=seat, hour=hour)
-        self._expect(self.call(before.owner, "POST", f"bookings/{name}/move", _place(wanted)), wanted, name)
+        answer = self.call(before.owner, "POST", f"bookings/{name}/move", _place(wanted))
+        self._expect(answer, wanted, name)
+        if (
+            answer.ok and hour != before.hour
+        ):  # declines end in the order of the list, while the room has space
+            free = max(0, CAPACITIES[seat] - 1 - len(before.invited - before.declined))
+            self.meetings[name] = replace(wanted, declined=frozenset(sorted(before.declined)[free:]))
 
     @precondition(lambda self: self.meetings)
     @rule(pick=picks, names=lists)
