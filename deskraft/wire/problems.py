@@ -30,7 +30,7 @@ class PlacedView(Struct, frozen=True):
 
 
 class EndedAssignmentView(Struct, frozen=True):
-    """A fixed desk that a change ends for good. `first` and `until` are its dates before the change."""
+    """A fixed desk that a change ends permanently. `first` and `until` are its dates before the change."""
 
     id: str
     seat_id: str

@@ -161,7 +161,7 @@ def _details(
     for desk in state.assignments.of_seat(after.space_id, after.seat_id) if after.kind else ():
         if not state.assignments.is_over(desk, state.now_ms):
             holder = state.accounts.users[desk.user_id].login
-            detail = f"{before.label} becomes a room, which ends the fixed desk of {holder} for good"
+            detail = f"{before.label} becomes a room, which ends the fixed desk of {holder} permanently"
             ledger.warn(row, "kind", "fixed-desk-ends", detail, before.label)
     return after
 

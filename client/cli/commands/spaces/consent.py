@@ -114,7 +114,7 @@ def list_bookings(bookings: list[Booking], count: int, ended: Sequence[EndedAssi
     """Print the affected bookings and the fixed desks that end; `count` is the number of both."""
     for desk in ended:
         terminal.echo(
-            f"  {desk.seat_id}  the fixed desk of {_holder(desk)} ends for good  {desk.id}", err=True
+            f"  {desk.seat_id}  the fixed desk of {_holder(desk)} ends permanently  {desk.id}", err=True
         )
     for booking in bookings[:SHOWN_BOOKINGS]:
         when = render.span(booking.starts_at, booking.ends_at, None)
