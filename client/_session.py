@@ -231,12 +231,20 @@ class BaseClient:
         await self._decided(call, signed=True)
 
     async def send_for_warnings(
-        self, method: str, path: str, body: object, *, key: str | None = None
-    ) -> list[PolicyWarningView]:
-        """Like `send`, when the answer has `warnings` or no body."""
+        self,
+        method: str,
+        path: str,
+        body: object,
+        on_warning: Callable[[PolicyWarningView], object] | None,
+        *,
+        key: str | None = None,
+    ) -> None:
+        """Like `send_no_content`, when the answer may have `warnings`."""
         call = Call(method, path, {}, msgspec.json.encode(body), key or self.make_key())
         response = await self._decided(call, signed=True)
-        return decoded(response, PolicyWarningsView).warnings if response.body else []
+        if on_warning is not None and response.body:
+            for warning in decoded(response, PolicyWarningsView).warnings:
+                on_warning(warning)
 
     async def tell(self, method: str, path: str, body: object, *, key: str | None = None) -> None:
         """Deprecated: use `send_no_content`."""

@@ -9,7 +9,7 @@ What administrators do raises Refused with code "forbidden" for anybody else, "u
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
@@ -281,18 +281,23 @@ class People:
         await self._client.send_no_content("POST", path, {"staff_of": list(space_ids)}, key=key)
 
     async def set_limits(
-        self, user_id: str, limits: OwnLimits, *, key: str | None = None
-    ) -> list[PolicyWarning]:
+        self,
+        user_id: str,
+        limits: OwnLimits,
+        *,
+        key: str | None = None,
+        on_warning: Callable[[PolicyWarning], object] | None = None,
+    ) -> None:
         """Give a user these limits of their own, and no others; `OwnLimits()`: those that others have.
 
-        Returns warnings, such as where the user books without passes. Raises Refused: "unknown-space".
+        `on_warning` hears, for example, where the user books without passes. Raises Refused: "unknown-space".
         """
         path = f"{_USERS}/{quote(user_id, safe='')}/limits"
         policies = [
             {"space_id": each.space_id, "policy": policy_body(each.policy)} for each in limits.policies
         ]
-        return await self._client.send_for_warnings(
-            "POST", path, {"policies": policies, "barred": limits.barred}, key=key
+        await self._client.send_for_warnings(
+            "POST", path, {"policies": policies, "barred": limits.barred}, on_warning, key=key
         )
 
     async def reset_password(self, user_id: str, *, key: str | None = None) -> str:

@@ -9,7 +9,7 @@ Refused "forbidden".
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
@@ -50,14 +50,20 @@ class Groups:
         await self._client.send_no_content("DELETE", _path(group_id), None, key=key)
 
     async def change(
-        self, group_id: str, *, add: Sequence[str] = (), remove: Sequence[str] = (), key: str | None = None
-    ) -> list[PolicyWarning]:
+        self,
+        group_id: str,
+        *,
+        add: Sequence[str] = (),
+        remove: Sequence[str] = (),
+        key: str | None = None,
+        on_warning: Callable[[PolicyWarning], object] | None = None,
+    ) -> None:
         """Add users by their ids, and take others out: all of them, or nobody.
 
-        Returns a warning for each user who now books without passes. Raises Refused: "user-not-found", "too-many-groups", "group-full".
+        `on_warning` hears of each user who now books without passes. Raises Refused: "user-not-found", "too-many-groups", "group-full".
         """
         body = {"add": list(add), "remove": list(remove)}
-        return await self._client.send_for_warnings("POST", _path(group_id) + "/members", body, key=key)
+        await self._client.send_for_warnings("POST", _path(group_id) + "/members", body, on_warning, key=key)
 
 
 class BlockingGroups(Blocking):

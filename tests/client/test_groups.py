@@ -119,3 +119,21 @@ def test_a_group_and_a_person_have_limits_of_their_own(deskraft: Shell, node: Fa
     for wrong in (("--from", "2026-12-01T00:00+03:00"), ("--from", "tomorrow", "--until", "later")):
         assert deskraft("user", "bar", "annie", *wrong).exit_code == 2
     assert deskraft("user", "limit", "annie", "hq").exit_code == 2
+
+
+def test_warnings_about_passes_are_shown(deskraft: Shell, node: FakeNode) -> None:
+    warnings = {
+        "warnings": [{"code": "books-without-passes", "detail": "annie pays nothing.", "space_id": "hq"}]
+    }
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"GET {USERS}/u-1", ok(ANN))
+    node.on(f"POST {USERS}/u-1/limits", ok(warnings))
+    node.on(f"POST {ALL}/founders/members", ok(warnings))
+    node.on(f"PATCH {HQ}", ok(change() | warnings))
+    for line in (
+        ("user", "limit", "annie", "hq", "--horizon-days", "60"),
+        ("group", "add", "founders", "annie"),
+        ("space", "policy", "hq", "--passes-required"),
+    ):
+        assert "Warning: annie pays nothing." in deskraft(*line).stderr
+        assert json.loads(deskraft(*line, "--json").stdout)["warnings"][0]["code"] == "books-without-passes"

@@ -18,12 +18,6 @@ from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.bookings.routes import PAGE_PARAMETERS, page_of
-from deskraft.api.booking.passes.warnings import (
-    exempted_users,
-    paying_users,
-    user_warnings,
-    warnings_response,
-)
 from deskraft.api.core.local_time import LAST_YEAR
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import EmptyBody
@@ -33,6 +27,12 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.routing.user_filters import BLOCKED, JOINED, ROLE, SEARCH, STAFF, is_wanted
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.uuid7 import uuid7
+from deskraft.api.core.views.pass_warnings import (
+    exempted_users,
+    paying_users,
+    user_warnings,
+    warnings_response,
+)
 from deskraft.api.core.views.serializers import staff_of
 from deskraft.api.spaces.spaces.patch import narrow_policy
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount

@@ -18,7 +18,6 @@ from msgspec import UNSET, structs
 
 from deskraft.api.auth.handlers import error_of, execute_resolved, require_admin
 from deskraft.api.auth.request_context import RequestContext
-from deskraft.api.booking.passes.warnings import space_warnings
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, zone_of
 from deskraft.api.core.problems import ApiError
@@ -26,6 +25,7 @@ from deskraft.api.core.routing.bodies import Body
 from deskraft.api.core.routing.endpoint import choice
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.pass_warnings import space_warnings
 from deskraft.api.core.views.serializers import (
     booking_view,
     etag,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from deskraft.api.booking.passes.warnings import Warnings, seat_warnings, space_warnings
 from deskraft.api.core.views.assignments import assignment_view
+from deskraft.api.core.views.pass_warnings import Warnings, seat_warnings, space_warnings
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.spaces.model import PutSeat, ReviseSpace, SeatDetails

@@ -110,7 +110,9 @@ def _change(name: str, message: str, explanation: str) -> None:
     async def work(client: Client, group_id: str, logins: tuple[str, ...]) -> list[PolicyWarning]:
         ids = [await client.people.find(each) for each in logins]
         add, remove = (ids, []) if name == "add" else ([], ids)
-        return await client.groups.change(group_id, add=add, remove=remove)
+        warnings: list[PolicyWarning] = []
+        await client.groups.change(group_id, add=add, remove=remove, on_warning=warnings.append)
+        return warnings
 
     @click.argument("group_id", metavar="GROUP", type=completion.GROUP)
     @click.argument("logins", nargs=-1, required=True, metavar="WHO…", type=completion.USER)

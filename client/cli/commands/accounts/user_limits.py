@@ -75,7 +75,9 @@ def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], message: str) -> 
     async def work(client: Client) -> tuple[OwnLimits, list[PolicyWarning]]:
         user_id = await client.people.find(who)
         limits = change((await client.people.user(user_id)).limits)
-        return limits, await client.people.set_limits(user_id, limits)
+        warnings: list[PolicyWarning] = []
+        await client.people.set_limits(user_id, limits, on_warning=warnings.append)
+        return limits, warnings
 
     limits, warnings = context.run(work, explain=hints.advise)
     result = asdict(limits) | {"warnings": warnings} if warnings else limits
