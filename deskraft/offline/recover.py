@@ -88,10 +88,11 @@ def recover(
         raise click.UsageError("--skip cannot be combined with --resume")
     config = read_config(config_path)
     try:
-        sources = folders_to_examine(data_dirs, config)
         # First: the files of a running member cannot be read, and every other finding would be misleading.
-        refuse_running(sources)
+        refuse_running(data_dirs)
         _refuse_running(config, ())
+        sources = folders_to_examine(data_dirs, config)
+        refuse_running(sources)
         with interrupting_hangs(skip) if skip else nullcontext():
             reports, survivor = best_survivor(sources, skip=skip, resume=resume)
         _refuse_running(config, [member.api for member in survivor.members.members])

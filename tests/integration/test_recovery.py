@@ -52,9 +52,8 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
 
         for node in lost:
             node.kill()
-        both = [*recover, "--from", str(lost[0].data_dir)]
-        code, output = await deskraft(cluster, *both, "--yes", home=home)
-        assert code == 1 and "nothing is lost: n1 and n2 are a majority" in output, output
+        code, output = await deskraft(cluster, *recover, "--yes", home=home)
+        assert code == 1 and "nothing is lost: n1 and n2 and n3 are a majority" in output, output
         shutil.move(lost[0].data_dir, tmp_path / "found-later")
         shutil.rmtree(lost[1].data_dir)
 
