@@ -186,7 +186,7 @@ NOT_SHARED = {
         MAX_PLACE MAX_ROOM_CAPACITY MAX_PLAN_SIZE MAX_GRID_WINDOWS MAX_WINDOW_SLOTS MAX_CELL MAX_KEYS_COUNTED MAX_FINGERPRINT_BYTES
         MAX_SETTLED_ROWS MAX_ALTERNATIVES_SAME_SEAT MAX_ALTERNATIVES_OTHER_SEATS ALTERNATIVES_REACH_CELLS MAX_SEATS_EXAMINED
         checks.MAX_COUNTER login_throttle.rules.MAX_COUNT sessions.rules.MAX_FORGOTTEN_KEYS sinks.rules.MAX_COUNTED_ATTEMPTS
-        frames.MAX_BODY_BYTES bookings.MAX_DAY_TUPLE segments.MAX_BLOCK_BYTES transfer.MAX_ARCHIVE_CHUNK_BYTES icalendar.MAX_SEQUENCE
+        frames.MAX_BODY_BYTES store.MAX_DAY_TUPLE segments.MAX_BLOCK_BYTES transfer.MAX_ARCHIVE_CHUNK_BYTES icalendar.MAX_SEQUENCE
         sink_scheduler.MAX_ATTEMPTS smtp_oauth.MAX_RESPONSE_BYTES webhook.MAX_BODY_BYTES proposals.MAX_COMMAND_BYTES
         proposals.MAX_BATCH_COMMANDS proposals.MAX_BATCH_BYTES client_credentials.MAX_FORM_BYTES passkeys.MAX_CREDENTIAL_BYTES
         routes.MAX_LOGIN_ATTEMPTS relying_party.MAX_ANSWER_BYTES handlers.MAX_RESOLUTIONS password_strength.MAX_BYTES
@@ -214,7 +214,7 @@ SELF_EXPLAINING = re.compile(
 )
 # Modules that only operators, administrators and other nodes reach.
 NOT_FOR_MEMBERS = re.compile(
-    r"node\.(config|storage|transport|snapshot_transfer|raft\.(?!proposals|read_index|command_costs))|api\.spaces\.(imports|pictures)\."
+    r"node\.(backup\.(skipping|verify)|config|storage|transport|snapshot_transfer|raft\.(?!proposals|read_index|command_costs))|api\.spaces\.(imports|pictures)\."
 )
 
 
