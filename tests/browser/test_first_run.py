@@ -125,6 +125,7 @@ async def test_a_manager_sets_up_an_office_and_an_invited_member_books(fresh, op
     await go_on(page, "rules")
     await page.reload()  # the guide goes on where it was
     await page.locator("[data-rule=weekly_minutes] [role=switch]").check()
+    await page.locator("[name=directory]").select_option("everyone")
     await assert_accessible(page)
     await go_on(page, "people")
     links = {kind: await invitation(page, kind) for kind in ("members", "staff")}
@@ -140,6 +141,8 @@ async def test_a_manager_sets_up_an_office_and_an_invited_member_books(fresh, op
     assert [seat["x"] is not None for seat in space["seats"]] == [True] * 40
     assert len(space["pictures"]) == 1
     assert (space["policy"]["horizon_days"], space["policy"]["weekly_minutes"]) == (30, 1200)
+    settings = await (await fresh.get("/api/v1/admin/settings", await fresh.admin())).json()
+    assert settings["directory"] == "everyone"
     stranger = await fresh.post("/api/v1/auth/register", {"login": "stranger", "password": PASSWORD})
     await expect_problem(stranger, 403, "invitation-needed")
 
