@@ -7,6 +7,7 @@ from typing import Annotated
 from aiohttp import web
 from msgspec import Meta
 
+from deskraft.api.accounts.warnings_response import warnings_response
 from deskraft.api.auth.handlers import error_of, path_id, require_admin, submit
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.problems import ApiError
@@ -14,7 +15,7 @@ from deskraft.api.core.routing.bodies import Body, EmptyBody, Name
 from deskraft.api.core.routing.openapi_examples import EXAMPLE_ID
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
-from deskraft.api.core.views.pass_warnings import exempted_users, paying_users, warnings_response
+from deskraft.api.core.views.pass_warnings import exempted_users, paying_users
 from deskraft.api.core.views.people import person_view
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup

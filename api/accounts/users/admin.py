@@ -14,6 +14,7 @@ from aiohttp import web
 
 from deskraft.api.accounts.users.me import profile_view
 from deskraft.api.accounts.users.schemas import BarredBody, LimitsBody, StaffBody
+from deskraft.api.accounts.warnings_response import warnings_response
 from deskraft.api.auth.handlers import path_id, require_admin, submit
 from deskraft.api.auth.password_hashing import Source
 from deskraft.api.auth.request_context import RequestContext
@@ -31,7 +32,6 @@ from deskraft.api.core.views.pass_warnings import (
     exempted_users,
     paying_users,
     user_warnings,
-    warnings_response,
 )
 from deskraft.api.core.views.serializers import staff_of
 from deskraft.api.spaces.spaces.patch import narrow_policy

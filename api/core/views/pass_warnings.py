@@ -9,16 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, islice
 
-from aiohttp import web
-
-from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
 from deskraft.statemachine.state import State
 from deskraft.wire.groups import GroupNameView
-from deskraft.wire.spaces import PolicyWarningsView, PolicyWarningView
+from deskraft.wire.spaces import PolicyWarningView
 
 MAX_WARNINGS = 200  # per response
 
@@ -87,13 +84,6 @@ def user_warnings(state: State, user_id: str) -> Warnings:
             state, state.spaces.rules.get(space_id) or SpaceRules(space_id), [user_id]
         )
     ]
-
-
-def warnings_response(warnings: Warnings, index: int) -> web.Response:
-    """200 with the warnings, or 204 if there are none."""
-    if not warnings:
-        return empty_response(index)
-    return json_response(PolicyWarningsView(list(dict.fromkeys(warnings))), index)
 
 
 def _dropped_requirements(state: State, before: SpaceRules, rules: SpaceRules) -> Iterator[PolicyWarningView]:
