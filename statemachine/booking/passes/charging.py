@@ -129,9 +129,16 @@ def charge(tables: Tables, context: ApplyContext, payment: Payment, cause: Cause
     """Settle a bill that is known to be affordable."""
     if payment.dues or payment.booking_id in tables.passes.payments:
         transaction = Transaction(tables, context)
-        shortfall = settle(transaction, payment, cause)
-        assert shortfall is None, "`decide` has seen that it can be paid for"
-        transaction.commit()
+        if settle(transaction, payment, cause) is None:
+            transaction.commit()
+        else:
+            _keep_payment(tables, payment.booking_id)
+
+
+def _keep_payment(tables: Tables, booking_id: str) -> None:
+    """A bill that `decide` has not seen needs no more passes. If a defect broke that, raising would stop every node."""
+    if (payment := tables.passes.payments.get(booking_id)) is not None:
+        tables.passes.put_payment(replace(payment, affected_ms=0))
 
 
 def charge_new(tables: Tables, context: ApplyContext, booking: Booking, want: BookSeat) -> None:

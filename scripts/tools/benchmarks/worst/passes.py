@@ -70,7 +70,6 @@ def _import(office: Office) -> Command:
     return AdjustPasses(tuple(Adjustment("set", AccountKey(each, "", "day"), Lot(10)) for each in people))
 
 
-@command(BookSeries, "paid from many groups", by=REGULAR)
 def _paid_series(office: Office) -> BookSeries:
     state, groups = office.state, office.groups[: limits.MAX_GROUPS_PER_USER]
     put_groups(state, ApplyContext(state.index, office.now_ms), REGULAR, tuple(sorted(groups)))
@@ -81,6 +80,11 @@ def _paid_series(office: Office) -> BookSeries:
     weeks = range(office.size.request(limits.MAX_SERIES_BOOKINGS))
     items = tuple(office.want(f"paid{week}", 0, cell(EMPTY_DAY + 7 * week), 7 * 24) for week in weeks)
     return BookSeries(series_id="paid", rule="FREQ=WEEKLY", items=items, whole=True)
+
+
+@command(BookSeries, "paid from many groups", by=REGULAR)
+def _book_paid_series(office: Office) -> Command:
+    return _paid_series(office)
 
 
 @command(CancelSeries, "refunded to many lots", by=REGULAR)
