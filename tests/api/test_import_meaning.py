@@ -130,7 +130,7 @@ async def test_floors_that_are_written_once_can_be_filled_down(node):
     table = "Floor,Desk\n1,N1\n,N2\n2,N3\n,N4"
     assert questions((await send(node, "seats", table))["warnings"]) == [("blank-floor", ["empty", "above"])]
     await send(node, "seats", table, answers={"blank-floor": "above"})
-    await send(node, "seats", "3 этаж\nСтол\nN5\nЧетвертый этаж\nN6\n2 мест")
+    await send(node, "seats", "3 этаж\nСтол;Цена\nN5\nЧетвертый\xa0этаж;дорого\nN6\n2 мест;итого")
     assert await new_seats(node, "floor") == [
         ("N1", "1"), ("N2", "1"), ("N3", "2"), ("N4", "2"), ("N5", "3 этаж"), ("N6", "Четвертый этаж"),
     ]  # fmt: skip

@@ -49,6 +49,29 @@ async def test_columns_and_date_order_are_corrected_in_the_preview(node, page):
     assert row[1:3] == ("A1", "2031-10-03T09:00:00+03:00") and "Нина" in row
 
 
+async def test_the_preview_asks_its_questions_and_shows_warnings(node, page):
+    await show(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("seats")
+    await form.locator("[name=space]").select_option("hq")
+    table = b"Desk,Features,Price\nFirst floor,,\nNorth wing,,\nN1,quiet,500\nTotal,,500\n"
+    await form.locator("[name=file]").set_input_files({"name": "a.csv", "mimeType": "text/csv", "buffer": table})
+    await form.get_by_role("button", name="Check the file").click()
+    await expect(form.get_by_role("alert")).to_contain_text("more than one way")
+    await expect(form.locator("[data-code=column-ignored]")).to_contain_text("500")
+    await expect(form.get_by_role("button", name="Import", exact=True)).to_have_count(0)
+    await assert_accessible(page)
+    await expect(form.get_by_label("What is “North wing”?")).to_have_value("")
+    question = form.locator("[name=answer-line-3]")
+    await question.select_option("zone")
+    await expect(form.locator("tr[data-action=added]")).to_contain_text("North wing")
+    await expect(question).to_be_focused()
+    await form.get_by_role("button", name="Import", exact=True).click()
+    await expect(form).to_contain_text("Imported.")
+    seat = node.replica.state.spaces.details_of("hq", "N1")
+    assert (seat.floor, seat.zone) == ("First floor", "North wing")
+
+
 async def test_the_page_guards_formulas_as_the_server_does(unbundled, open_page):
     opened = await open_page(str(unbundled.client.make_url("/")))
     texts = ["=1", "a;=1", "a\t+1", "a, -1", "'@a", "a-1"]

@@ -103,7 +103,7 @@ def test_a_question_is_asked_on_a_terminal_and_printed_elsewhere(
     assert {"answers": {"line-2": "data"}, "paid": True}.items() <= node.asked(IMPORT)[-1].body.items()
     node.on(IMPORT, asking, ok(NOTHING))
     monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.can_prompt", bool)
-    assert deskraft("import", "seats", str(file), input="skip\n").exit_code == 0
+    assert deskraft("import", "seats", str(file), typed="skip\n").exit_code == 0
     assert node.asked(IMPORT)[-1].body["answers"] == {"line-2": "skip"}
 
 

@@ -50,6 +50,8 @@ class Layout:
     def __init__(self, what: What, header: Header, answers: Mapping[str, str]) -> None:
         self._what, self._header, self._answers = what, header, answers
         self._fields = {at: name for name, at in header.fields.items()}
+        self._columns = sorted(self._fields)
+        self._has_spare_columns = len(self._columns) < len(header.record.cells)
         self._name_columns = [at for at, name in self._fields.items() if name in _NAME_FIELDS.get(what, ())]
         self._full_shapes: set[_Shape] = set()
         self._lone_shapes: Counter[_Shape] = Counter()
@@ -69,9 +71,9 @@ class Layout:
     def learn(self, line: int, record: Sequence[str]) -> None:
         """Note the shape of a row."""
         self._last_line = line
-        if not self._name_columns or is_total(record):
+        if not self._name_columns or self._is_total(record):
             return
-        filled = _filled(record)
+        filled = self._filled(record)
         shapes = [self._shape(at, filled[at]) for at in self._name_columns if at in filled]
         if len(filled) > 1:
             self._full_shapes.update(shapes)
@@ -96,9 +98,9 @@ class Layout:
 
     def classify(self, line: int, record: Sequence[str]) -> tuple[str, LineError | None]:
         """The role of a row, as in `Row.role`, and what to report about it. The first choice of a heading is its meaning."""
-        if is_total(record):
+        if self._is_total(record):
             return "total", None
-        filled = _filled(record)
+        filled = self._filled(record)
         if len(filled) != 1:
             return "", None
         (text,) = filled.values()
@@ -132,6 +134,18 @@ class Layout:
         return [
             name for name in _INHERITED.get(self._what, ()) if self._answers.get(f"blank-{name}") == "above"
         ]
+
+    def _is_total(self, record: Sequence[str]) -> bool:
+        return is_total(record) or (self._has_spare_columns and is_total([record[at] for at in self._columns if at < len(record)]))
+
+    def _filled(self, record: Sequence[str]) -> dict[int, str]:
+        """The texts of a row by column. What ignored columns add to a certain heading does not count."""
+        filled = {at: text for at, cell in enumerate(record) if (text := " ".join(cell[:100].split()))}
+        if self._has_spare_columns and len(filled) > 1:
+            mapped = {at: text for at, text in filled.items() if at in self._fields}
+            if len(mapped) == 1 and self._is_heading(record, mapped):
+                return mapped
+        return filled
 
     def _meaning(self, line: int, record: Sequence[str], filled: dict[int, str]) -> str:
         ((at, text),) = filled.items()
@@ -178,7 +192,3 @@ def is_total(record: Sequence[str]) -> bool:
         return False
     rest = list(texts)
     return all(map(_FIGURE.fullmatch, rest)) if rest else bool(_BARE_TOTAL.fullmatch(label))
-
-
-def _filled(record: Sequence[str]) -> dict[int, str]:
-    return {at: text for at, cell in enumerate(record) if (text := cell[:100].strip())}

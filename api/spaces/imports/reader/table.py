@@ -240,7 +240,7 @@ class Table:
         for line, record in self._data():
             row = self._row(line, record)
             if row.role == "heading" and row.fault is not None:
-                name, text = row.fault.choices[0], tidy("".join(record)).rstrip(":")
+                name, text = row.fault.choices[0], tidy(row.fault.value).rstrip(":")
                 if name in ("floor", "zone"):
                     sections = {"floor": sections["floor"], name: text}
             elif row.role != "total":

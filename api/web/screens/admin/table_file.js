@@ -98,6 +98,7 @@ export class TableFile {
       errors.length < lines.length && el("p", { class: "warn", role: "alert", text: t("file.questions") }),
       !lines.length && counts(found),
       !done && this.questionFields([...lines, ...warnings]),
+      reading && ignored(reading),
       notes.length > 0 && el("p", { class: "warn", text: t("file.warnings") }),
       notes.length > 0 && lineList(notes, t("file.warnings")),
       reading && !done && this.corrections(reading, lines),
@@ -226,6 +227,11 @@ function counts(found) {
     ),
     !some.length && t("rows.none"),
   );
+}
+
+function ignored({ columns }) {
+  const names = columns.filter((each) => !each.field).map(headingOf);
+  return names.length > 0 && el("p", { class: "warn", text: t("file.ignored", { names: names.join(", ") }) });
 }
 
 function rows(preview, title) {
