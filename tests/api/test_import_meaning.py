@@ -196,6 +196,17 @@ async def test_balances_have_their_unit(office, table, balances):
     assert "9999" not in str(await office.get("/api/v1/me/passes"))
 
 
+async def test_valid_until_is_imported_and_finds_passes_that_only_expire(office):
+    await office.grant(3, expires_on="2031-01-31")
+    view = await send(
+        office.node, "passes", "Login,Balance,Valid until\nalice,3,2031-01-31\nalice,2,2031-02-28"
+    )
+    assert counts(view)[:3] == (1, 0, 1)
+    table = await (await office.node.get(f"{PASSES}?format=csv", office.admin)).text()
+    assert table.split()[1:] == ["alice,,day,3,2031-01-31,", "alice,,day,2,,2031-02-28"]
+    assert counts(await send(office.node, "passes", table))[:3] == (0, 0, 2)
+
+
 async def test_repeated_balances_do_not_refill_spent_passes(office):
     table = "login,amount\nalice,5"
     await send(office.node, "passes", table)

@@ -55,7 +55,7 @@ TABLES = {
     }),
     "passes": ("passes", {
         "Login": ("alice", "bob"), "Days": ("5", "6"), "Balance (hours)": ("12", "1,5"), "Expires": ("2031-12-31", "31.12.9999"),
-        "Status": ("valid", "expired"), "Invoice": ("7", "8"),
+        "Status": ("valid", "expired"), "Valid until": ("2031-06-30", "never"), "Invoice": ("7", "8"),
     }),
 }  # fmt: skip
 

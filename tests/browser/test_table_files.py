@@ -55,7 +55,9 @@ async def test_the_preview_asks_its_questions_and_shows_warnings(node, page):
     await form.locator("[name=what]").select_option("seats")
     await form.locator("[name=space]").select_option("hq")
     table = b"Desk,Features,Price\nFirst floor,,\nNorth wing,,\nN1,quiet,500\nTotal,,500\n"
-    await form.locator("[name=file]").set_input_files({"name": "a.csv", "mimeType": "text/csv", "buffer": table})
+    await form.locator("[name=file]").set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": table}
+    )
     await form.get_by_role("button", name="Check the file").click()
     await expect(form.get_by_role("alert")).to_contain_text("more than one way")
     await expect(form.locator("[data-code=column-ignored]")).to_contain_text("500")

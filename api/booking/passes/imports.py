@@ -14,6 +14,7 @@ from deskraft.api.booking.passes.amounts import lot_of, stored_amount
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.assignments import date_text
 from deskraft.api.spaces.imports.plans import Ledger, reason_to_skip
 from deskraft.api.spaces.imports.reader.columns import remark_of
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened
@@ -38,6 +39,7 @@ from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.spaces.imports.model import Imported
 from deskraft.statemachine.spaces.imports.rules import ADDED, CHANGED, UNCHANGED, summary
 from deskraft.statemachine.state import State
+from deskraft.statemachine.versions import SINCE
 from deskraft.wire.names import NameIndex
 from deskraft.wire.tables import ImportView, RowView
 
@@ -109,24 +111,25 @@ def _check(state: State, context: ApplyContext, actor_id: str, items: list[Adjus
 def _plan(state: State, rows: list[Row]) -> tuple[list[Adjustment], Ledger]:
     ledger, items = Ledger(), []
     groups = NameIndex((each.id, each.name) for each in state.accounts.groups.values())
-    lines: dict[tuple[AccountKey, int], int] = {}
+    lines: dict[tuple[AccountKey, tuple[int, int]], int] = {}
 
     def take(row: Row) -> None:
         columns = [name for name in _AMOUNT_FIELDS if row.get(name) and not meaning("holder", row.get(name))]
         if reason := reason_to_skip(row) or ("" if columns else "vacant"):
             ledger.skip(row, reason)
             return
-        holder, expires_on = _holder(state, groups, row), row.last_day("expires_on")
+        holder = _holder(state, groups, row)
         ledger.extra_rows += len(columns) - 1
         for column in columns:
             unit, amount = _quantity(row, column)
-            key, lot = AccountKey(*holder, unit), lot_of(state, amount, expires_on)
-            if (key, lot.expires_on) in lines:
-                line = lines[key, lot.expires_on]
+            key = AccountKey(*holder, unit)
+            lot = _lot(state, row, key, amount)
+            if (key, lot.terms) in lines:
+                line = lines[key, lot.terms]
                 raise row.error(
                     column, "passes-twice", f"line {line} has the same holder, unit and expiry", str(line)
                 )
-            lines[key, lot.expires_on] = row.line
+            lines[key, lot.terms] = row.line
             left = _amount_left(state, key, lot)
             if lot.amount > left:
                 lot = _refilled(state, row, ledger, key, lot, left)
@@ -136,7 +139,8 @@ def _plan(state: State, rows: list[Row]) -> tuple[list[Adjustment], Ledger]:
                 "group": key.group_id,
                 "unit": unit,
                 "amount": str(in_units(unit, lot.amount)),
-                "expires_on": str(expires_on or ""),
+                "expires_on": date_text(lot.expires_on) if lot.expires_on else "",
+                "valid_until": date_text(lot.valid_until) if lot.valid_until else "",
             }
             before = {"amount": str(in_units(unit, left))} if 0 < left != lot.amount else {}
             ledger.sent.append(
@@ -147,9 +151,23 @@ def _plan(state: State, rows: list[Row]) -> tuple[list[Adjustment], Ledger]:
     return items, ledger
 
 
+def _lot(state: State, row: Row, key: AccountKey, amount: int) -> Lot:
+    """Before version 4, "Valid until" was the expiry. A file that was imported then must still find its passes."""
+    expires_on, valid_until = row.last_day("expires_on"), row.last_day("valid_until")
+    if valid_until is not None and "expires_on" not in row.table.header.fields:
+        old = lot_of(state, amount, valid_until)
+        if (
+            state.version < SINCE["Lot.valid_until"]
+            or _amount_left(state, key, old)
+            or _spent_since_grant(state, key, old)
+        ):
+            return old
+    return lot_of(state, amount, expires_on, valid_until)
+
+
 def _amount_left(state: State, key: AccountKey, lot: Lot) -> int:
     account = state.passes.accounts.get(key)
-    return sum(held.amount for held in (account.lots if account else ()) if held.expires_on == lot.expires_on)
+    return sum(held.amount for held in (account.lots if account else ()) if held.terms == lot.terms)
 
 
 def _spent_since_grant(state: State, key: AccountKey, lot: Lot) -> int:
@@ -162,7 +180,7 @@ def _spent_since_grant(state: State, key: AccountKey, lot: Lot) -> int:
         line = state.passes.ledger[number]
         if line.key == key and line.kind == "granted":
             granted += line.amount
-        if line.key == key and line.expires_on == lot.expires_on:
+        if line.key == key and (line.expires_on, line.valid_until) == lot.terms:
             if line.kind in ("granted", "corrected"):
                 return spent
             spent -= line.amount * (line.kind != "expired")

@@ -114,7 +114,7 @@ class ImportJobBody(Body, frozen=True, omit_defaults=True):
 
 
 class BalancesBody(Body, frozen=True, omit_defaults=True):
-    """A table with the columns `login` or `group`, `amount`, and optionally `unit` and `expires_on`, as `file` or as `csv`."""
+    """A table with the columns `login` or `group`, `amount`, and optionally `unit`, `expires_on` and `valid_until`, as `file` or as `csv`."""
 
     csv: Text | None = None
     file: File | None = None

@@ -136,7 +136,9 @@ class Layout:
         ]
 
     def _is_total(self, record: Sequence[str]) -> bool:
-        return is_total(record) or (self._has_spare_columns and is_total([record[at] for at in self._columns if at < len(record)]))
+        return is_total(record) or (
+            self._has_spare_columns and is_total([record[at] for at in self._columns if at < len(record)])
+        )
 
     def _filled(self, record: Sequence[str]) -> dict[int, str]:
         """The texts of a row by column. What ignored columns add to a certain heading does not count."""

@@ -37,7 +37,18 @@ from deskraft.api.spaces.imports.reader.workbook import Cell, Workbook, is_workb
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.problems import ColumnView, LineView, ReadingView
 
-_DATE_FIELDS = ("starts", "ends", "date", "end_date", "first", "last", "from", "until", "expires_on")
+_DATE_FIELDS = (
+    "starts",
+    "ends",
+    "date",
+    "end_date",
+    "first",
+    "last",
+    "from",
+    "until",
+    "expires_on",
+    "valid_until",
+)
 _NUMBER_FIELDS = ("x", "y", "turn", "width", "height", "offset_x", "offset_y", "capacity")
 _AMOUNT_FIELDS = ("amount", "desk_days", "room_hours")
 _NAME_FIELDS = ("seat", "label", "zone", "floor", "login")
