@@ -15,7 +15,8 @@ from hypothesis import strategies as st
 from deskraft.api.core.spreadsheet import with_guards, without_guards
 from deskraft.api.spaces.imports.bookings import end_of, start_of
 from deskraft.api.spaces.imports.reader.errors import LineError
-from deskraft.api.spaces.imports.reader.table import Options, open_table
+from deskraft.api.spaces.imports.reader.opening import open_table
+from deskraft.api.spaces.imports.reader.table import Options
 
 
 def read(source, what="people", **options):

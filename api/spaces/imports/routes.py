@@ -24,8 +24,9 @@ from deskraft.api.spaces.imports.directory import Directory
 from deskraft.api.spaces.imports.people import plan_people
 from deskraft.api.spaces.imports.plans import Ledger, Plan, first_lines
 from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
+from deskraft.api.spaces.imports.reader.opening import open_table
 from deskraft.api.spaces.imports.reader.sandbox import MAX_WORKBOOK_SECONDS
-from deskraft.api.spaces.imports.reader.table import Row, Table, open_table
+from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.reader.vocabulary import What
 from deskraft.api.spaces.imports.review import ROWS_A_TURN, Review, fits_one_entry
 from deskraft.api.spaces.imports.schemas import (

@@ -20,8 +20,9 @@ from deskraft.api.spaces.imports.reader.columns import Header
 from deskraft.api.spaces.imports.reader.delimited import Record
 from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
 from deskraft.api.spaces.imports.reader.omissions import Omissions
+from deskraft.api.spaces.imports.reader.opening import open_table
 from deskraft.api.spaces.imports.reader.sandbox import limit_memory
-from deskraft.api.spaces.imports.reader.table import Options, Row, Table, open_table
+from deskraft.api.spaces.imports.reader.table import Options, Row, Table
 from deskraft.api.spaces.imports.reader.times import Order
 from deskraft.api.spaces.imports.reader.workbook_size import sheet_too_large
 from deskraft.statemachine.limits import MAX_IMPORTED

@@ -1,4 +1,4 @@
-"""A file as a table: `open_table` finds its format, header and date order, and `Table.rows` streams its rows.
+"""A file as a table: `Table.scan` finds its date order and layout, and `Table.rows` streams its rows.
 
 Both take time linear in the size of the file and may run in a thread. An error in one row does not end the stream: `Row.check` raises it.
 """
@@ -8,10 +8,9 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import partial
-from itertools import dropwhile, takewhile
 
 from deskraft.api.core.local_time import FIRST_YEAR, LAST_YEAR
 from deskraft.api.core.routing.json_body import INVISIBLE
@@ -21,19 +20,16 @@ from deskraft.api.spaces.imports.reader.columns import (
     Header,
     check_header,
     date_order_of,
-    find_header,
     is_from_librebooking,
     remark_of,
     rivals_of,
 )
-from deskraft.api.spaces.imports.reader.decoding import decode
-from deskraft.api.spaces.imports.reader.delimited import HEADER_SEARCH_LINES, Candidate, Record
+from deskraft.api.spaces.imports.reader.delimited import Record
 from deskraft.api.spaces.imports.reader.errors import LineError, shortened, too_many_rows
 from deskraft.api.spaces.imports.reader.layout import Layout
 from deskraft.api.spaces.imports.reader.omissions import Omissions
-from deskraft.api.spaces.imports.reader.sandbox import SandboxedWorkbook
 from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS, What, meaning
-from deskraft.api.spaces.imports.reader.workbook import Cell, Workbook, is_workbook
+from deskraft.api.spaces.imports.reader.workbook import Cell
 from deskraft.statemachine.limits import MAX_IMPORTED
 from deskraft.wire.problems import ColumnView, LineView, ReadingView
 
@@ -370,35 +366,6 @@ class Table:
         return None
 
 
-def open_table(
-    source: bytes | str,
-    what: What,
-    options: Options | None = None,
-    max_unpacked_bytes: int | None = None,
-) -> Table:
-    """The table in a file, or in a text that is decoded already. Raises `LineError` if there is none.
-
-    A workbook is parsed in a child process. A caller that limits its own memory passes `max_unpacked_bytes` to parse it in place.
-    """
-    options = _with_answered_columns(options or Options())
-    if isinstance(source, bytes) and is_workbook(source):
-        book = (
-            SandboxedWorkbook(source, MAX_IMPORTED)
-            if max_unpacked_bytes is None
-            else Workbook(source, max_unpacked_bytes)
-        )
-        return _of_workbook(book, what, options)
-    text, encoding = (source, "") if isinstance(source, str) else decode(source, options.encoding)
-    text = text.lstrip("\ufeff")
-    header = find_header(delimited.header_candidates(text), what, options.columns)
-    if header is None:
-        raise _empty()
-    table = Table(what, options, header, partial(delimited.records, text, header.record), encoding)
-    for line, title in zip(range(1, header.record.line), delimited.lines(text), strict=False):
-        table.add_title(line, title)
-    return table
-
-
 def tidy(text: str) -> str:
     """A text as a cell yields it: on one line, composed (NFC), and without padding. Spaces inside are kept."""
     if _BREAK.search(text):
@@ -411,61 +378,3 @@ def _text_of(name: str, cell: str) -> str:
     if isinstance(cell, Cell) and cell.exact and name in (*_NUMBER_FIELDS, *_AMOUNT_FIELDS):
         return tidy(f"{cell.exact} {cell.unit}") if name in _AMOUNT_FIELDS else cell.exact
     return tidy(cell)
-
-
-def _with_answered_columns(options: Options) -> Options:
-    answered = {
-        column: name
-        for question, column in options.answers.items()
-        if (name := question.removeprefix("column-")) != question and name not in options.columns.values()
-    }
-    return replace(options, columns={**answered, **options.columns})
-
-
-def _first_records(book: Workbook | SandboxedWorkbook, sheet: str, last_line: int) -> Iterator[Record]:
-    return takewhile(lambda record: record[0] <= last_line, book.records(sheet))
-
-
-def _of_workbook(book: Workbook | SandboxedWorkbook, what: What, options: Options) -> Table:
-    """The sheet that is asked for, or the one that has most of the table's columns."""
-    if options.sheet and options.sheet not in book.sheets:
-        detail = f"there is no sheet {options.sheet}; the sheets are {shortened(', '.join(book.sheets))}"
-        raise LineError(1, "unknown-sheet", detail, options.sheet)
-    found: list[tuple[Header, str]] = []
-    for name in [options.sheet] if options.sheet else book.sheets:
-        first = _first_records(book, name, HEADER_SEARCH_LINES)
-        header = find_header((Candidate(line, line, cells) for line, cells in first), what, options.columns)
-        if header is not None:
-            found.append((header, name))
-    if not found:
-        raise _empty()
-    best, sheet = max(found, key=lambda each: _fit(each[0], what))
-    table = Table(
-        what,
-        options,
-        best,
-        lambda: dropwhile(lambda record: record[0] <= best.record.line, book.records(sheet)),
-        "",
-        sheet,
-        book.sheets,
-        count_sheet_rows=partial(book.least_rows, sheet),
-        hidden_rows=book.hidden_rows[sheet],
-    )
-    for line, cells in _first_records(book, sheet, best.record.line - 1) if best.record.line > 1 else ():
-        table.add_title(line, " ".join(filter(None, cells)))
-    unread = [name for name in book.sheets if name != sheet and next(book.records(name), None)]
-    if names := shortened(", ".join([*unread, *book.hidden_sheets])):
-        table.warnings.append(
-            LineView(1, "sheets-ignored", f"only the sheet {sheet} is read, not {names}", names)
-        )
-    return table
-
-
-def _fit(header: Header, what: What) -> tuple[bool, int]:
-    """How well a sheet fits. One of bookings also has a seat and a login, but many columns besides."""
-    ignored = sum(bool(each.strip()) for each in header.record.cells) - len(header.fields)
-    return not header.missing(what), 2 * len(header.fields) - ignored
-
-
-def _empty() -> LineError:
-    return LineError(1, "empty-file", "the file is empty")

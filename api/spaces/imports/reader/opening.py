@@ -1,0 +1,110 @@
+"""Opens a file as a `Table`: finds its format, its sheet and its header."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from itertools import dropwhile, takewhile
+
+from deskraft.api.spaces.imports.reader import delimited
+from deskraft.api.spaces.imports.reader.columns import (
+    Header,
+    find_header,
+)
+from deskraft.api.spaces.imports.reader.decoding import decode
+from deskraft.api.spaces.imports.reader.delimited import HEADER_SEARCH_LINES, Candidate, Record
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.sandbox import SandboxedWorkbook
+from deskraft.api.spaces.imports.reader.table import Options, Table
+from deskraft.api.spaces.imports.reader.vocabulary import What
+from deskraft.api.spaces.imports.reader.workbook import Workbook, is_workbook
+from deskraft.statemachine.limits import MAX_IMPORTED
+from deskraft.wire.problems import LineView
+
+
+def open_table(
+    source: bytes | str,
+    what: What,
+    options: Options | None = None,
+    max_unpacked_bytes: int | None = None,
+) -> Table:
+    """The table in a file, or in a text that is decoded already. Raises `LineError` if there is none.
+
+    A workbook is parsed in a child process. A caller that limits its own memory passes `max_unpacked_bytes` to parse it in place.
+    """
+    options = _with_answered_columns(options or Options())
+    if isinstance(source, bytes) and is_workbook(source):
+        book = (
+            SandboxedWorkbook(source, MAX_IMPORTED)
+            if max_unpacked_bytes is None
+            else Workbook(source, max_unpacked_bytes)
+        )
+        return _of_workbook(book, what, options)
+    text, encoding = (source, "") if isinstance(source, str) else decode(source, options.encoding)
+    text = text.lstrip("\ufeff")
+    header = find_header(delimited.header_candidates(text), what, options.columns)
+    if header is None:
+        raise _empty()
+    table = Table(what, options, header, partial(delimited.records, text, header.record), encoding)
+    for line, title in zip(range(1, header.record.line), delimited.lines(text), strict=False):
+        table.add_title(line, title)
+    return table
+
+
+def _with_answered_columns(options: Options) -> Options:
+    answered = {
+        column: name
+        for question, column in options.answers.items()
+        if (name := question.removeprefix("column-")) != question and name not in options.columns.values()
+    }
+    return replace(options, columns={**answered, **options.columns})
+
+
+def _first_records(book: Workbook | SandboxedWorkbook, sheet: str, last_line: int) -> Iterator[Record]:
+    return takewhile(lambda record: record[0] <= last_line, book.records(sheet))
+
+
+def _of_workbook(book: Workbook | SandboxedWorkbook, what: What, options: Options) -> Table:
+    """The sheet that is asked for, or the one that has most of the table's columns."""
+    if options.sheet and options.sheet not in book.sheets:
+        detail = f"there is no sheet {options.sheet}; the sheets are {shortened(', '.join(book.sheets))}"
+        raise LineError(1, "unknown-sheet", detail, options.sheet)
+    found: list[tuple[Header, str]] = []
+    for name in [options.sheet] if options.sheet else book.sheets:
+        first = _first_records(book, name, HEADER_SEARCH_LINES)
+        header = find_header((Candidate(line, line, cells) for line, cells in first), what, options.columns)
+        if header is not None:
+            found.append((header, name))
+    if not found:
+        raise _empty()
+    best, sheet = max(found, key=lambda each: _fit(each[0], what))
+    table = Table(
+        what,
+        options,
+        best,
+        lambda: dropwhile(lambda record: record[0] <= best.record.line, book.records(sheet)),
+        "",
+        sheet,
+        book.sheets,
+        count_sheet_rows=partial(book.least_rows, sheet),
+        hidden_rows=book.hidden_rows[sheet],
+    )
+    for line, cells in _first_records(book, sheet, best.record.line - 1) if best.record.line > 1 else ():
+        table.add_title(line, " ".join(filter(None, cells)))
+    unread = [name for name in book.sheets if name != sheet and next(book.records(name), None)]
+    if names := shortened(", ".join([*unread, *book.hidden_sheets])):
+        table.warnings.append(
+            LineView(1, "sheets-ignored", f"only the sheet {sheet} is read, not {names}", names)
+        )
+    return table
+
+
+def _fit(header: Header, what: What) -> tuple[bool, int]:
+    """How well a sheet fits. One of bookings also has a seat and a login, but many columns besides."""
+    ignored = sum(bool(each.strip()) for each in header.record.cells) - len(header.fields)
+    return not header.missing(what), 2 * len(header.fields) - ignored
+
+
+def _empty() -> LineError:
+    return LineError(1, "empty-file", "the file is empty")
