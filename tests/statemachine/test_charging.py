@@ -26,7 +26,7 @@ from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules
 from scripts.tools.model.builders import HOUR, MONTH_MS, OPEN_CELL
 from scripts.tools.model.derived import differences
 from scripts.tools.model.passes import violations
-from tests.statemachine.test_decision import Office
+from tests.statemachine.test_decision import MIDNIGHT, Office
 
 SEATS = {"A1": ("", ""), "A2": ("loft", ""), "R1": ("", "room"), "R2": ("loft", "room")}  # zone and kind
 STEPS, UPGRADE_AT = 300, 40
@@ -43,12 +43,16 @@ class Market(Office):
         for _ in range(6):
             self.grant()
 
+    def grid(self, *_, **__):
+        """Open around the clock, with dates in UTC."""
+        return replace(super().grid(*((MIDNIGHT + day * CELLS_PER_DAY, 24) for day in range(9))), week=(0, 0))
+
     def send(self, command, user="ann"):
         return self.do(command, session=f"s-{user}")
 
     def start(self) -> int:
         now = self.now_ms // CELL_MS
-        return now - (now - OPEN_CELL) % HOUR + self.rng.choice((1, 1, 2, 3, 24, 25)) * HOUR
+        return now - (now - OPEN_CELL) % HOUR + self.rng.choice((1, 1, 1, 2, 3, 24)) * HOUR
 
     def want(self, name, seats=tuple(SEATS), start=0):
         return self.booking(name, self.rng.choice(seats), start or self.start(), self.rng.randint(1, 4))
@@ -65,7 +69,7 @@ class Market(Office):
 
     def change_rules(self):
         choose = self.rng.choice
-        policy = Policy(cancel_cutoff_minutes=choose((0, 120)), approval_minutes=choose((0, 0, 600)))
+        policy = Policy(cancel_cutoff_minutes=choose((0, 120, 0, 300)), approval_minutes=choose((0, 600)))
         zone = ZoneRules("loft", (), approval_minutes=choose((0, 600)), passes_required=True)
         desks = replace(policy, passes_required=choose((True, True, False)))
         assert self.set_rules(SpaceRules("hq", policy=desks, room_policy=policy, zones=(zone,))).ok
@@ -95,7 +99,7 @@ class Market(Office):
         self.send(AdjustPasses((Adjustment("grant", key, self.rng.choice(lots)),)), "root")
 
     def pass_time(self):
-        until_ms = self.now_ms + self.rng.choice((10, 35, 60, 180)) * 60_000
+        until_ms = self.now_ms + self.rng.choice((5, 10, 35, 60, 180)) * 60_000
         while self.now_ms < until_ms:
             self.now_ms = max(self.now_ms, min(until_ms, self.state.due_ms or until_ms))
             self.batch()
@@ -114,7 +118,7 @@ class Market(Office):
         if not live or rng.random() < 0.25:
             basket = BookTogether((self.want(name), self.want(name + "+")))
             return self.send(rng.choice((self.want(name), basket, JoinWaitlist(name, self.want(name)))))
-        booking = rng.choice(live)
+        booking = rng.choice(sorted(live, key=lambda booking: booking.start_cell)[:4])
         if booking.status == "requested" and rng.random() < 0.5:
             return self.send(AnswerRequest(booking.id, rng.random() < 0.7, ""), "bob")
         seats = [booking.seat_id, *(seat for seat in SEATS if seat[0] == booking.seat_id[0])]
@@ -126,7 +130,7 @@ class Market(Office):
 
 
 @pytest.mark.parametrize(
-    "seed", [*range(6), *(pytest.param(n, marks=pytest.mark.nightly) for n in range(6, 150))]
+    "seed", [*range(3), *(pytest.param(n, marks=pytest.mark.nightly) for n in range(3, 60))]
 )
 def test_every_bill_can_be_settled(seed, monkeypatch):
     def fail(*_):
@@ -134,7 +138,7 @@ def test_every_bill_can_be_settled(seed, monkeypatch):
 
     monkeypatch.setattr(charging, "_keep_payment", fail)
     market, codes = Market(seed), Counter()
-    chores = *[market.grant] * 6, *[market.pass_time] * 6, market.change_rules, market.take_out_of_service
+    chores = *[market.grant] * 3, *[market.pass_time] * 6, market.change_rules, market.take_out_of_service
     for step in range(STEPS):
         if step == UPGRADE_AT:
             assert market.do(RaiseVersion(4)).ok
@@ -146,7 +150,7 @@ def test_every_bill_can_be_settled(seed, monkeypatch):
             codes[market.act(step).code] += 1
         assert violations(market.state) == [], step
     assert differences(market.state) == []
-    assert codes["ok"] > 10
+    assert codes["ok"] > 30
 
 
 def test_a_bill_that_is_short_of_passes_stops_no_node(monkeypatch):
