@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+import csv
+from pathlib import Path
 from typing import Any
 
 import pytest
 
+from deskraft import AsyncClient
 from deskraft.api.app import SERVICES
 from deskraft.statemachine.accounts.password_recovery.model import AskReset
 from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS
@@ -13,6 +17,7 @@ from scripts.tools.model.derived import differences
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.test_password_recovery import reached
 from tests.api.test_registration import sends_mail, set_to
+from tests.client.test_cli import Shell
 
 IMPORT, INVITE, USERS = "/api/v1/admin/import", "/api/v1/admin/invitations/people", "/api/v1/admin/users"
 CHECK, ACCEPT, LOGIN = "/api/v1/auth/invitation/check", "/api/v1/auth/invitation/accept", "/api/v1/auth/login"
@@ -32,8 +37,8 @@ async def post(node: Node, path: str, body: dict[str, Any], token: str | None = 
     return await response.json()
 
 
-async def import_people(node: Node, admin: str, csv: str = STAFF, query: str = "", **terms: Any) -> Any:
-    return await post(node, IMPORT + query, {"what": "people", "csv": csv, **terms}, admin)
+async def import_people(node: Node, admin: str, table: str = STAFF, query: str = "", **terms: Any) -> Any:
+    return await post(node, IMPORT + query, {"what": "people", "csv": table, **terms}, admin)
 
 
 async def people(node: Node, admin: str, query: str = "") -> dict[str, Any]:
@@ -235,3 +240,44 @@ async def test_a_login_that_is_another_users_address_neither_shadows_nor_unthrot
         status = await log_in(node, ADA, "a wrong guess")
         assert await log_in(node, ADA, OTHER_PASSWORD) == ADA
     assert status == 429
+
+
+async def test_the_command_line_imports_invites_and_accepts(node: Node, tmp_path: Path) -> None:
+    await node.user("boss")
+    boss = node.replica.state.accounts.users_by_login["boss"]
+    assert (await node.post(f"{USERS}/{boss}/promote", {}, await node.admin())).ok
+    shell = Shell(tmp_path / "home", str(node.client.make_url("")))
+
+    async def run(*args: str) -> str:
+        result = await asyncio.to_thread(shell, *args, DESKRAFT_PASSWORD=PASSWORD)
+        assert result.exit_code == 0, result.output
+        return str(result.output)
+
+    staff, sheet = tmp_path / "staff.csv", tmp_path / "links.csv"
+    staff.write_text(STAFF + "=Eve,,eve@example.com,\n")
+    await run("login", "boss")
+    output = await run("import", "people", str(staff), "--invite", "--links", str(sheet))
+    assert "New groups: Research, Отдел продаж." in output and "4 personal links" in output
+    rows = list(csv.DictReader(sheet.read_text("utf-8-sig").splitlines()))
+    assert (rows[-1]["name"], sheet.stat().st_mode & 0o777) == ("'=Eve", 0o600)
+    assert "deskraft login ada.lovelace" in await run("invitation", "accept", rows[0]["link"])
+    assert "No one was invited" in await run("invitation", "send")
+    assert (await run("invitation", "send", "--again")).count("#/join?invitation=") == 3
+    assert "ada.lovelace" in await run("login", ADA)
+
+
+@pytest.mark.nightly
+async def test_a_job_keeps_logins_and_groups_apart_across_its_batches(node: Node) -> None:
+    await node.user("boss")
+    accounts = node.replica.state.accounts
+    assert (await node.post(f"{USERS}/{accounts.users_by_login['boss']}/promote", {}, await node.admin())).ok
+    table = "Email,Team\n" + "".join(
+        f"info@firm{number}.example,Team {number % 3}\n" for number in range(1001)
+    )
+    async with AsyncClient([str(node.client.make_url(""))], deadline_seconds=60) as client:
+        await client.login("boss", PASSWORD)
+        result = await client.import_table("people", table)
+        assert (result.added, result.new_groups) == (1001, ["Team 0", "Team 1", "Team 2"])
+        invitations = await client.people.invite_people()
+    assert len({invitation.login for invitation in invitations}) == 1001
+    assert [len(members) for members in accounts.members.values()] == [334, 334, 333]

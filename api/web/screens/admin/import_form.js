@@ -93,7 +93,7 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
       }
       if (mine !== latest) return;
       const work = !found.lines.length && found.added + found.changed > 0;
-      const go = button(t("importNow"), () => carryOut(body), "main");
+      const go = button(t("importNow"), () => carryOut(body), "main", { data: { act: "import" } });
       if (newGroups.checked) groupNames = found.new_groups ?? [];
       const offer =
         groupNames.length > 0 && check(t("createGroups", { names: groupNames.join(", ") }), newGroups);

@@ -119,7 +119,7 @@ function list(container) {
     newcomers.node,
     el(
       "div",
-      { class: "row admin-filters" },
+      { class: "row filters" },
       field(t("search"), search),
       field(t("role"), role),
       field(t("standing"), blocked),
@@ -129,7 +129,10 @@ function list(container) {
     invited.node,
     el("div", { class: "row" }, button(t("endAll"), logEverybodyOut)),
   );
-  draw();
+  body.hidden = true; // until the parts above the table are known, so that it does not move
+  Promise.all([draw(), newcomers.ready]).then(() => {
+    body.hidden = false;
+  });
   return () => {
     clearTimeout(timer);
     asked.abort();

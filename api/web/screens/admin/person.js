@@ -60,13 +60,7 @@ async function erase({ id, login }) {
 }
 
 export async function person(container, id) {
-  const body = frame(
-    container,
-    "people",
-    "…",
-    el("a", { class: "button", href: href("audit", { subject: id }), text: t("audit") }),
-    el("a", { class: "button", href: href("security", { user_id: id }), text: t("security") }),
-  );
+  const body = frame(container, "people", "…");
   const draw = () =>
     load(body, async () => {
       const [{ body: who }, { body: page }, { body: past }] = await Promise.all([
@@ -142,6 +136,8 @@ export async function person(container, id) {
           el(
             "div",
             { class: "row" },
+            el("a", { class: "button", href: href("audit", { subject: id }), text: t("audit") }),
+            el("a", { class: "button", href: href("security", { user_id: id }), text: t("security") }),
             button(t("renamePerson"), () => rename(who, draw), ""),
             !who.blocked_at &&
               button(t(who.staff_of.length ? "changeStaff" : "makeStaff"), () => desks(who, draw), ""),

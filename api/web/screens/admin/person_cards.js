@@ -63,7 +63,7 @@ export async function groupsCard(person, redraw) {
     return row(
       el("a", { href: href("groups", { id }), text: name }),
       "",
-      rowActions(name, [{ name: "leave", text: t("takeAway"), act, kind: "quiet", primary: true }]),
+      rowActions(name, [{ name: "leave", text: t("takeAway"), act, primary: true }]),
     );
   });
   const next = others.length
@@ -92,7 +92,7 @@ export async function fixedDesksCard(person, redraw) {
       termsText(assignment),
       space &&
         rowActions(title, [
-          { ...action("giveAway", () => giveAway(assignment), "quiet"), primary: true },
+          { ...action("giveAway", () => giveAway(assignment), ""), primary: true },
           action("end", () => end({ space }, assignment), "danger"),
         ]),
     );
@@ -111,9 +111,7 @@ export async function passesCard(person, redraw) {
     return row(
       title,
       [balance.group && holderText(balance), lotsText(balance)].filter(Boolean).join(" · "),
-      rowActions(title, [
-        { name: "correct", text: translate("passes.correct"), act, kind: "quiet", primary: true },
-      ]),
+      rowActions(title, [{ name: "correct", text: translate("passes.correct"), act, primary: true }]),
     );
   });
   return listCard(
@@ -125,7 +123,7 @@ export async function passesCard(person, redraw) {
       data: { act: "grant" },
     }),
     el("a", {
-      class: "button quiet",
+      class: "button",
       href: hash("desk/passes", { user_id: person.id }),
       text: translate("passes.ledger"),
     }),

@@ -3,6 +3,7 @@
 import { apiRequest } from "../../lib/api.js";
 import { card } from "../../lib/components.js";
 import { csvOf } from "../../lib/csv.js";
+import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
@@ -74,6 +75,8 @@ export function newcomersCard(onInvited = () => {}) {
   const node = el("section", { class: "card stack", hidden: true, data: { newcomers: "" } });
   const action = (name, userIds, kind) => {
     const invite = async () => {
+      if (userIds && !(await confirmDialog(t("newcomers.againHint"), { confirm: t("newcomers.again") })))
+        return;
       await invitePeople(userIds);
       await Promise.all([redraw(), onInvited()]);
     };
@@ -101,8 +104,7 @@ export function newcomersCard(onInvited = () => {}) {
         ),
       );
     });
-  redraw();
-  return { node, redraw };
+  return { node, redraw, ready: redraw() };
 }
 
 /** An import is what sets the address of an account that has not been joined. */
@@ -146,7 +148,7 @@ export function invitationCard(person, redraw) {
     : t("person.notInvited");
   return card(
     "person-invitation",
-    t("newcomers.notJoined"),
+    t("invited"),
     el("p", { text: status }),
     el(
       "div",

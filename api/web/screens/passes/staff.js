@@ -239,7 +239,7 @@ function show(container, { user_id: userId }) {
     user()?.role === "admin" &&
       el("a", {
         class: "button quiet",
-        href: hash("admin/tables", { what: "passes" }),
+        href: hash("admin/import", { what: "passes" }),
         text: translate("passes.import"),
       }),
   ];

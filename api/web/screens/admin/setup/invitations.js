@@ -1,6 +1,7 @@
 // The last step of the first-run guide: a staff list, and links that invite members and front desk staff.
 
 import { apiRequest } from "../../../lib/api.js";
+import { confirmDialog } from "../../../lib/dialog.js";
 import { el, icon } from "../../../lib/dom.js";
 import { apiLanguage } from "../../../lib/i18n.js";
 import { button, copyField, fill, t } from "../common.js";
@@ -51,6 +52,7 @@ export function invitations(guide) {
   const { id, seats } = guide.held.space;
   guide.links ??= { members: [], staff: [] };
   const uses = Math.min(MAX_USES, 50 * Math.ceil((3 * seats.length) / 50)); // desks are shared
+  const list = importForm({ isFixed: true });
   return {
     node: el(
       "div",
@@ -59,12 +61,16 @@ export function invitations(guide) {
         "section",
         { class: "setup-invite", data: { invite: "list" } },
         icon("list"),
-        el("div", {}, el("h2", { text: t("newcomers.import") }), importForm({ isFixed: true })),
+        el("div", {}, el("h2", { text: t("newcomers.import") }), list),
       ),
       invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
       el("div", {}, button(t("setup.inviteOther"), invite, "")),
     ),
-    save: async () => true,
+    async save() {
+      const pending = list.querySelector("[data-act=import]");
+      pending?.scrollIntoView({ block: "center" });
+      return !pending || confirmDialog(t("setup.notImported"), { confirm: t("setup.finish") });
+    },
   };
 }
