@@ -51,7 +51,7 @@ async def test_an_invitation_makes_named_staff(node: Node, open_page: OpenPage, 
     await invited.keyboard.press("Enter")
     await expect(invited.locator("#who")).to_have_text("Сеня <b>")
     await check_layout(invited)
-    await page.locator(".admin-filters select").first.select_option("staff")
+    await page.locator(".filters select").first.select_option("staff")
     await expect(page.locator("ul.admin-list.card a")).to_have_text(["Сеня <b>"])
     await check_layout(page)
     await page.get_by_role("link", name="Сеня <b>").click()

@@ -26,8 +26,8 @@ async def test_a_log_in_is_disowned_and_administrators_find_the_report(node: Nod
     await expect(page.locator("[data-session]")).to_have_count(1)
     assert (await node.get("/api/v1/me", thief)).status == 401
     await show(page, "security")
-    await page.locator(".admin-filters select").select_option("not-me")
-    await page.locator(".admin-filters button").click()
+    await page.locator(".filters select").select_option("not-me")
+    await page.locator(".filters button").click()
     await expect(page.locator(".security-log li")).to_have_count(1)
     await assert_accessible(page)
     async with page.expect_download() as download:

@@ -4,6 +4,7 @@ import { apiRequest } from "../../lib/api.js";
 import { card, chip, statusChip } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { nameOf, user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
@@ -191,7 +192,7 @@ async function limits(who, draw) {
     await set({ policies: policy ? [...others, { space_id: space.id, policy }] : others });
     await draw();
   };
-  const days = ["from", "to"].map((name) => el("input", { type: "date", name, "aria-label": t(name) }));
+  const days = ["from", "to"].map((name) => dateInput({ name, "aria-label": t(name) }));
   const { barred } = who.limits;
   return el(
     "section",

@@ -2,6 +2,7 @@
 
 import { el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
+import { dataTable, tableRow } from "../../lib/table.js";
 import { choice, field, folded, t, ValidationError } from "./forms.js";
 
 const MAX_BYTES = 1024 * 1024; // of a file in one request
@@ -258,37 +259,9 @@ function rows(preview, title) {
     return t(`action.${action}`) + (why ? `: ${why}` : "");
   };
   const headings = [t("file.line"), t("file.action"), ...names.map(fieldName)];
-  return [
-    el("h3", { text: title }),
-    el(
-      "div",
-      { class: "table-preview", tabindex: 0, role: "region", "aria-label": title },
-      el(
-        "table",
-        {},
-        el(
-          "thead",
-          {},
-          el(
-            "tr",
-            {},
-            headings.map((text) => el("th", { scope: "col", text })),
-          ),
-        ),
-        el(
-          "tbody",
-          {},
-          preview.map((each) =>
-            el(
-              "tr",
-              { data: { action: each.action } },
-              el("th", { scope: "row", text: String(each.line) }),
-              el("td", { text: action(each) }),
-              names.map((name) => cell(each, name)),
-            ),
-          ),
-        ),
-      ),
-    ),
-  ];
+  const row = (line) =>
+    tableRow([String(line.line), action(line), ...names.map((name) => cell(line, name))], {
+      data: { action: line.action },
+    });
+  return [el("h3", { text: title }), dataTable(title, headings, preview.map(row), { wide: true })];
 }

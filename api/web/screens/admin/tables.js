@@ -5,6 +5,7 @@ import { delimiter } from "../../lib/csv.js";
 import { el } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
+import { dateInput } from "../../lib/pickers.js";
 import { button, choice, field, fill, frame, load, spaceChoices, t } from "./common.js";
 import { importForm } from "./import_form.js";
 
@@ -20,7 +21,7 @@ function exporting(spaces) {
     [["", t("all")], ...STATUSES.map((each) => [each, translate(`history.${each}`)])],
     "",
   );
-  const [from, to] = [el("input", { type: "date" }), el("input", { type: "date" })];
+  const [from, to] = [dateInput(), dateInput()];
   const ofBookings = [field(t("from"), from), field(t("to"), to), field(translate("history.status"), status)];
   const spaceField = field(t("space"), space);
   const show = () => {
@@ -45,7 +46,7 @@ function exporting(spaces) {
     "section",
     { class: "card table-report" },
     el("h2", { text: t("export") }),
-    el("div", { class: "row admin-filters" }, field(t("table"), what), spaceField, ...ofBookings),
+    el("div", { class: "row filters" }, field(t("table"), what), spaceField, ...ofBookings),
     el(
       "div",
       { class: "row" },

@@ -1,7 +1,7 @@
 // The rows of My bookings: a booking or a waitlist entry, with its state and its buttons.
 
 import { apiRequest } from "../../lib/api.js";
-import { chip } from "../../lib/components.js";
+import { chip, statusChip } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el, icon } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -81,12 +81,12 @@ function notes(view, booking) {
 const isHere = (view, booking) => view.data.checkedIn.has(booking.id) || view.here.has(booking.id);
 
 function status(view, booking) {
-  if (booking.status === "requested") return chip("warn", "…", translate("mine.requested"));
-  if (booking.organiser) return chip("good", "●", translate("mine.invited"));
-  if (isHere(view, booking)) return chip("good", "✓", translate("mine.here"));
+  if (booking.status === "requested") return statusChip("requested", translate("mine.requested"));
+  if (booking.organiser) return statusChip("confirmed", translate("mine.invited"));
+  if (isHere(view, booking)) return statusChip("here", translate("mine.here"));
   return Date.parse(booking.starts_at) <= Date.now()
     ? chip("mine", "▶", translate("mine.now"))
-    : chip("good", "●", translate("mine.confirmed"));
+    : statusChip("confirmed", translate("mine.confirmed"));
 }
 
 function actions(view, booking) {
