@@ -98,7 +98,9 @@ export async function change(
 
 /** Whether a request retires a space or a seat, or makes a seat a room. */
 const mayEndFixedDesks = (method, body) =>
-  (method === "PATCH" ? [body] : (body?.change ?? [])).some(({ retired, kind }) => retired || kind === "room");
+  (method === "PATCH" ? [body] : (body?.change ?? [])).some(
+    ({ retired, kind }) => retired || kind === "room",
+  );
 
 function endedList(assignments) {
   if (!assignments.length) return null;

@@ -2,6 +2,7 @@
 
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
+import { dateInput } from "../../lib/pickers.js";
 import { dayName, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import {
@@ -206,9 +207,8 @@ export async function remove(held, seats, redraw) {
  * less.
  */
 export async function outages(held, seat, redraw) {
-  const dateInput = (name, label) =>
-    el("input", {
-      type: "date",
+  const dateField = (name, label) =>
+    dateInput({
       name,
       value: today(held.space.timezone),
       required: true,
@@ -254,13 +254,13 @@ export async function outages(held, seat, redraw) {
       el(
         "div",
         { class: "row times" },
-        field(t("from"), dateInput("first", t("fromDate"))),
+        field(t("from"), dateField("first", t("fromDate"))),
         field(t("at"), clockInput(held.space.opens, t("fromTime"), { name: "opens" })),
       ),
       el(
         "div",
         { class: "row times" },
-        field(t("to"), dateInput("last", t("toDate"))),
+        field(t("to"), dateField("last", t("toDate"))),
         field(t("at"), clockInput(held.space.closes, t("toTime"), { name: "closes" })),
       ),
       field(t("reason"), el("input", { name: "reason", maxlength: 200 }), t("reasonHint")),
