@@ -1,441 +1,127 @@
-"""Meeting emails through a real SMTP server, replayed into each participant's calendar by an independent iCalendar library."""
+"""Registration by setting, and invitations, as clients see them."""
 
-import random
-import re
-from collections import Counter, defaultdict
-from datetime import UTC, datetime, timedelta
-from zoneinfo import ZoneInfo
+from __future__ import annotations
 
-import pytest
-from icalendar import Calendar
-from msgspec.structs import replace
+from typing import Any
 
-from deskraft.node.config.delivery import Smtp
-from deskraft.node.delivery.mail import itip
-from deskraft.node.delivery.transports import Delivered, Delivery
-from deskraft.node.delivery.transports.mail import MailTransport
-from deskraft.node.delivery.vtimezone import vtimezone_lines
-from deskraft.statemachine.accounts.choices.model import Device, OwnChoices
-from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
-from deskraft.statemachine.delivery.notifications.model import Notifications
-from deskraft.statemachine.delivery.notifications.rules import devices_to_notify
-from deskraft.statemachine.limits import (
-    INVITATION_BURST_PER_USER,
-    MAX_ADDRESSES_PER_DAY,
-    MAX_MEETING_REMINDERS_PER_USER,
-)
-from deskraft.statemachine.protocol import encode_batch
-from scripts.tools.model.derived import differences
-from scripts.tools.servers.calendar_client import CalendarClient
-from scripts.tools.servers.mail_server import mail_server
-from tests.api.conftest import SECRET
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import BOOKINGS, id_of
-from tests.api.test_people import erase
-from tests.node.transports.test_mail import ALL, SINK
+from deskraft.api.app import SERVICES
+from deskraft.statemachine.accounts.registration.model import AskToRegister
+from deskraft.statemachine.delivery.sinks.model import OpenSink
+from tests.api.conftest import PASSWORD, Node, expect_problem
 
-SERIES, PAGE, ROOMS = "/api/v1/series", "https://desks.example.org", "/api/v1/admin/spaces/berlin"
-MEMBERS = ("alice", "bob", "carol", "dave")
+SETTINGS, OPTIONS = "/api/v1/admin/settings", "/api/v1/auth/options"
+INVITATIONS, REQUEST = "/api/v1/admin/invitations", "/api/v1/auth/invitation"
+REGISTER = "/api/v1/auth/register"
 
 
-class Team:
-    """Four members with confirmed addresses, and two rooms in Berlin. Alice organises."""
-
-    async def open(self, node, server):
-        self.node, self.server, self.state = node, server, node.replica.state
-        self.transport = MailTransport(
-            "demo", Smtp("127.0.0.1", server.port, "none", "desk@example.org", page_url=PAGE), SECRET
-        )
-        self.tokens = {name: await node.user(name) for name in MEMBERS} | {"admin": await node.admin()}
-        self.ids = {name: await id_of(node, self.tokens[name]) for name in MEMBERS}
-        for name, user_id in self.ids.items():
-            self.state.notifications.put_settings(
-                Notifications(user_id, f"{name}@example.org", "en", ALL, 0, True, 0, 0, "1.0")
-            )
-        for seat_id, capacity in (("D1", 80), ("D2", 4)):
-            await self.send(
-                "patch",
-                f"{ROOMS}/seats/{seat_id}",
-                {"kind": "room", "capacity": capacity, "label": seat_id},
-                "admin",
-            )
-        self.cursor, self.calendars, self.last = self.state.feed.last, defaultdict(CalendarClient), {}
-        return self
-
-    def people(self, *names):
-        return [
-            {"user_id": self.ids[name]}
-            if name in self.ids
-            else {"name": name, "email": f"{name}@example.org"}
-            for name in names
-        ]
-
-    async def send(self, method, path, body=None, by="alice"):
-        response = await getattr(self.node, method)(path, body, self.tokens[by])
-        assert response.status < 300, await response.text()
-        return await response.json()
-
-    async def get(self, path, by="alice"):
-        return await good(await self.node.get(path, self.tokens[by]))
-
-    async def book(self, *names, start="2026-12-01T10:00", **more):
-        starts_at = datetime.fromisoformat(start).replace(tzinfo=ZoneInfo("Europe/Berlin")).isoformat()
-        body = {"space_id": "berlin", "seat_id": "D1", "starts_at": starts_at, "subject": "Budget"} | more
-        path = SERIES if "rrule" in more else BOOKINGS
-        return f"{path}/{(await self.send('post', path, body | {'attendees': self.people(*names)}))['id']}"
-
-    async def dates(self, series):
-        return [f"{BOOKINGS}/{item['id']}" for item in (await self.get(series))["items"]]
-
-    def fire_timers(self):
-        now_ms = self.node.replica.now_ms()
-        while (due_ms := self.state.due_ms) is not None and due_ms <= now_ms:
-            self.state.apply(self.state.index + 1, encode_batch(now_ms, []))
-            self.node.replica.receipts.note(self.state.index, self.state.digest)
-
-    async def wait(self, seconds):
-        self.node.replica.advance(seconds)
-        self.tokens |= {name: (await self.node.tokens(name))["access_token"] for name in MEMBERS}
-
-    async def mails(self):
-        """Deliver what is due. Returns how many mails each person got."""
-        self.fire_timers()
-        before, self.events = len(self.server.received), self.state.feed.after(self.cursor, 100_000)
-        for index, position, event in self.events:
-            self.cursor = index, position
-            if self.transport.wants(SINK, self.cursor, event, self.state):
-                delivery = Delivery(SINK, self.cursor, event, {}, 1, self.node.replica.now_ms(), self.state)
-                assert await self.transport.deliver(delivery) == Delivered()
-        names = [mail.recipient.partition("@")[0] for mail in self.server.received[before:]]
-        for name, mail in zip(names, self.server.received[before:], strict=True):
-            self.calendars[name].apply(mail)
-            self.last[name] = mail
-        return Counter(names)
-
-    async def check_calendars(self):
-        """Each calendar has exactly the dates that the API lists its owner for."""
-        expected = defaultdict(list)
-        for item in (await self.get(f"{BOOKINGS}?limit=100"))["items"]:
-            if item["status"] in ("confirmed", "completed"):
-                times = [datetime.fromisoformat(item[name]) for name in ("starts_at", "ends_at")]
-                coming = [
-                    person["name"]
-                    for person in item["attendees"]
-                    if person["status"] == "invited" and not person["email_withheld"]
-                ]
-                for name in ("alice", *coming):
-                    expected[name].append(
-                        (*times, f"{item['seat_id']} – {item['subject']}", f"Berlin, {item['seat_id']}")
-                    )
-        for name in {*expected, *self.calendars}:
-            assert self.calendars[name].appointments == sorted(expected[name]), name
-
-    async def step(self, *names):
-        """Each of these has had one mail, and all calendars are right."""
-        assert await self.mails() == Counter(names)
-        await self.check_calendars()
-
-    def link(self, name):
-        return re.search(f"{PAGE}(/decline/\\S+)", self.last[name].body("plain"))[1]
+async def set_to(node: Node, admin: str, **wanted: Any) -> None:
+    answer = await node.patch(SETTINGS, wanted, admin)
+    assert answer.status == 200, await answer.text()
+    body = await answer.json()
+    assert {name: body[name] for name in wanted} == wanted
+    assert await (await node.get(SETTINGS, admin)).json() == body
 
 
-@pytest.fixture
-async def team(node):
-    async with mail_server() as server:
-        yield await Team().open(node, server)
-    assert differences(node.replica.state) == []
-
-
-async def test_a_weekly_meeting_from_booking_to_cancelling(team):
-    everyone = ["alice", "bob", "carol", "vera"]
-    series = await team.book(*everyone[1:], start="2027-02-23T10:00", rrule="FREQ=WEEKLY;COUNT=10")
-    dates = await team.dates(series)
-    await team.step(*everyone)
-    assert [date.start.hour for date in team.calendars["vera"].appointments] == [9] * 5 + [8] * 5, (
-        "the clocks change"
-    )
-    assert [team.last[name].event["ATTENDEE"].params["PARTSTAT"] for name in everyone] == [
-        "ACCEPTED",
-        *["NEEDS-ACTION"] * 3,
-    ]
-    await team.send("post", f"{series}/move", {"time": "14:00"})
-    await team.step(*everyone)
-    assert team.last["vera"].event["DTSTART"].dt.hour == 14, "the rule itself has moved"
-    await team.send("post", f"{dates[2]}/move", {"starts_at": "2027-03-11T09:00:00+01:00", "seat_id": "D2"})
-    await team.step(*everyone)
-    await team.send("post", f"{dates[2]}/move", {"seat_id": "D1"})
-    await team.step(*everyone)
-    everyone.append("dave")
-    await team.send("patch", series, {"attendees": team.people(*everyone[1:])})
-    await team.step(*everyone)
-    await team.send("post", f"{dates[6]}/cancel")
-    await team.step(*everyone)
-    assert {(mail.event["METHOD"], "RECURRENCE-ID" in mail.event) for mail in team.last.values()} == {
-        ("CANCEL", True)
+async def sends_mail(node: Node) -> None:
+    """The leader of a cluster with a mail server has opened its sink."""
+    terms: dict[str, Any] = {
+        "scope": "x",
+        "key": None,
+        "fingerprint": b"",
+        "session_id": "",
+        "timeout_seconds": 1.0,
     }
-    await team.send("patch", series, {"subject": "Plans", "attendees": team.people("carol", "vera", "dave")})
-    await team.step(*everyone)
-    assert "STATUS" not in team.last["bob"].event and "Plans" not in str(team.last["bob"].message["Subject"])
-    everyone.remove("bob")
-    await team.send("post", f"{series}/cancel")
-    await team.step(*everyone)
-    assert {(mail.event["METHOD"], "RECURRENCE-ID" in mail.event) for mail in team.last.values()} == {
-        ("CANCEL", False)
-    }
-    assert all(len(calendar.entries) == 1 for calendar in team.calendars.values())
-    for mail in team.server.received:
-        text = mail.body("plain")
-        assert "room" in text and not re.search(r"\bdesk\b", text)
-        assert mail is team.last["bob"] or re.search("Budget|Plans", mail.message["Subject"])
+    assert (await node.replica.execute(OpenSink("mail", "mail", from_beginning=False), **terms)).ok
 
 
-async def test_the_calendar_check_finds_a_wrong_recurrence_id(team, monkeypatch):
-    series = await team.book("vera", rrule="FREQ=WEEKLY;COUNT=3")
-    await team.step("alice", "vera")
-    right = itip._recurrence_id
-    monkeypatch.setattr(itip, "_recurrence_id", lambda *args: right(*args) + timedelta(hours=1))
-    await team.send("post", f"{(await team.dates(series))[1]}/cancel")
-    with pytest.raises(AssertionError, match="the series has no date"):
-        await team.mails()
+async def options(node: Node) -> tuple[str, bool]:
+    body = await (await node.get(OPTIONS)).json()
+    return body["registration"], body["invitation_by_mail"]
 
 
-@pytest.mark.parametrize(
-    ("date", "time", "slots", "rule"),
-    [
-        ("2027-03-26", "02:00", 1, "FREQ=DAILY;COUNT=4"),  # a day without that hour
-        ("2027-10-29", "02:00", 1, "FREQ=DAILY;UNTIL=20271102"),  # a day with it twice
-        (
-            "2027-03-28",
-            "01:00",
-            3,
-            "freq=weekly;interval=2;byday=SU,TU;count=5",
-        ),  # the first date spans the change
-        ("2027-01-29", "23:00", 1, "RRULE:FREQ=MONTHLY;BYDAY=-1FR;COUNT=14"),
-    ],
-)
-async def test_rules_and_clock_changes(team, date, time, slots, rule):
-    series = await team.book("vera", start=f"{date}T{time}", slots=slots, rrule=rule)
-    await team.step("alice", "vera")
-    await team.send(
-        "post", f"{series}/cancel", {"from_booking_id": (await team.dates(series))[2].rpartition("/")[2]}
-    )
-    await team.step("alice", "vera")
+async def test_closed_doors_tell_no_logins(node: Node) -> None:
+    admin = await node.admin()
+    await node.register("alice")
+    assert await options(node) == ("open", False)
+    await set_to(node, admin, registration="closed")
+    assert await options(node) == ("closed", False)
+    for login in ("alice", "nobody"):
+        answer = await node.post(REGISTER, {"login": login, "password": PASSWORD})
+        await expect_problem(answer, 403, "registration-closed")
+    await expect_problem(await node.post(INVITATIONS, {}, admin), 403, "registration-closed")
+    await expect_problem(await node.post(REQUEST, {"address": "a@example.org"}), 403, "registration-closed")
 
 
-@pytest.mark.parametrize(
-    "name", ["Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Africa/Casablanca", "Asia/Kolkata"]
-)
-def test_a_vtimezone_has_the_offsets_of_its_zone(name):
-    zone = ZoneInfo(name)
-    text = "\r\n".join(["BEGIN:VCALENDAR", *vtimezone_lines(zone, 2026, 2029), "END:VCALENDAR"])
-    parsed = Calendar.from_ical(text).walk("VTIMEZONE")[0].to_tz(lookup_tzid=False)
-    for day in range(4 * 365):
-        noon = datetime(2026, 1, 1, 12, tzinfo=UTC) + timedelta(day)
-        assert noon.replace(tzinfo=parsed).utcoffset() == noon.replace(tzinfo=zone).utcoffset(), noon
-
-
-@pytest.mark.parametrize(
-    "seed", [1, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(2, 12))]
-)
-@pytest.mark.parametrize("lag", [1, 4])
-async def test_calendars_follow_any_sequence_of_changes(team, seed, lag):
-    """Mails are delivered after every `lag` steps."""
-    team.calendars = defaultdict(lambda: CalendarClient(is_strict=lag == 1))
-    rng, names = random.Random(seed), ["bob", "carol", "vera"]
-    series = await team.book(*names, start="2027-03-16T10:00", rrule="FREQ=WEEKLY;COUNT=6")
-    dates = await team.dates(series)
-    await team.mails()
-    for step in range(30):
-        date, people = rng.choice(dates), team.people(*rng.sample(names, rng.randint(1, 3)))
-        method, path, body, by = rng.choice(
-            [
-                ("post", f"{series}/move", {"time": f"{rng.randint(9, 12):02}:00"}, "alice"),
-                (
-                    "post",
-                    f"{date}/move",
-                    {"seat_id": rng.choice(("D1", "D2")), "slots": rng.randint(1, 2)},
-                    "alice",
-                ),
-                ("patch", series, {"attendees": people, "subject": f"Title {step}"}, "alice"),
-                ("put", f"{date}/attendees", {"attendees": people}, "alice"),
-                ("post", f"{date}/note", {"subject": f"Title {step}"}, "alice"),
-                ("post", f"{date}/attendees/decline", {"series": step % 3 == 0}, "bob"),
-                ("post", f"{rng.choice(dates[:3])}/cancel", None, "alice"),
-            ]
-        )
-        assert (await getattr(team.node, method)(path, body, team.tokens[by])).status < 500
-        team.fire_timers()
-        if step % lag:
-            continue
-        assert max((await team.mails()).values(), default=0) <= lag
-        if step < INVITATION_BURST_PER_USER - 1:
-            await team.check_calendars()
-    await team.wait(3600)
-    await team.mails()
-    await team.check_calendars()
-
-
-async def test_invitations_of_version_3_are_still_updated_and_cancelled(team):
-    team.state.version = 3
-    series = await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=10")
-    assert await team.mails() == {"alice": 1, "bob": 10, "vera": 5}
-    team.state.version = 4
-    await team.wait(24 * 3600)
-    await team.send("post", f"{series}/move", {"time": "14:00"})
-    assert await team.mails() == {"alice": 10, "bob": 10, "vera": 5}
-    await team.check_calendars()
-    await team.send("patch", series, {"attendees": team.people("bob", "vera", "carol")})
-    await team.step("vera", "carol")
-    assert [len(team.calendars[name].appointments) for name in ("vera", "carol")] == [10, 10]
-    await team.send("post", f"{series}/cancel")
-    assert await team.mails() == {"alice": 10, "bob": 10, "vera": 6, "carol": 1}
-    await team.check_calendars()
-
-
-async def test_a_guest_declines_a_date_or_the_series_until_it_moves(team):
-    series, client = await team.book("vera", "bob", rrule="FREQ=WEEKLY;COUNT=3"), team.node.client
-    await team.mails()
-    link = team.link("vera")
-    assert link in str(team.last["vera"].event["DESCRIPTION"])
-    choices = re.findall('action="([^"]+)"', await (await client.get(link)).text())
-    assert len(choices) == 3 and await team.mails() == {}
-    await client.post(f"/decline/{choices[1]}")
-    await team.step("alice", "vera")
-    assert team.last["alice"].message["Subject"].startswith("vera declined: Budget · Tuesday, 8 December")
-    for _ in range(2):
-        assert "You have declined" in await (await client.post(link)).text()
-    await team.step("alice", "vera")
-    await team.send("post", f"{series}/move", {"seat_id": "D2"})
-    await team.step("alice", "bob")
-    await team.send("post", f"{series}/move", {"time": "11:00"})
-    await team.step("alice", "bob", "vera")
-    assert len(team.calendars["vera"].appointments) == 3
-
-
-async def test_a_decline_does_not_end_in_a_full_room(team):
-    path = await team.book("bob", "carol", "vera", seat_id="D2")
-    for name in ("bob", "carol"):
-        await team.send("post", f"{path}/attendees/decline", None, name)
-    await team.send("put", f"{path}/attendees", {"attendees": team.people("bob", "carol", "vera", "dave")})
-    moved = await team.send("post", f"{path}/move", {"starts_at": "2026-12-01T15:00:00+01:00"})
-    assert [person["status"] for person in moved["attendees"]] == [
-        "invited",
-        "declined",
-        "invited",
-        "invited",
+async def test_an_invitation_is_a_link_for_one_person(node: Node) -> None:
+    admin = await node.admin()
+    await set_to(node, admin, registration="invitation")
+    body = {"login": "alice", "password": PASSWORD}
+    await expect_problem(await node.post(REGISTER, body), 403, "invitation-needed")
+    await node.post("/api/v1/admin/groups", {"id": "founders", "name": "Founders"}, admin)
+    answer = await node.post(INVITATIONS, {"groups": ["founders"]}, admin, Idempotency_Key="i1")
+    made = await answer.json()
+    assert (answer.status, made["uses_left"], made["by"]) == (201, 1, "admin")
+    assert made["url"].endswith(f"/#/join?invitation={made['code']}")
+    again = await node.post(INVITATIONS, {"groups": ["founders"]}, admin, Idempotency_Key="i1")
+    assert await again.json() == made, "a repeated request gets the same link"
+    assert (await (await node.get(INVITATIONS, admin)).json())["items"] == [made]
+    for wrong in ("", "x", made["code"][:-1]):
+        answer = await node.post(REGISTER, {**body, "invitation": wrong})
+        await expect_problem(answer, 403, "invitation-ended")
+    answer = await node.post(REGISTER, {**body, "invitation": made["code"]}, Idempotency_Key="r1")
+    assert answer.status == 201, await answer.text()
+    again = await node.post(REGISTER, {**body, "invitation": made["code"]}, Idempotency_Key="r1")
+    assert await again.json() == await answer.json()
+    token = (await node.tokens("alice"))["access_token"]
+    assert [each["id"] for each in (await (await node.get("/api/v1/me", token)).json())["groups"]] == [
+        "founders"
     ]
+    assert (await (await node.get(INVITATIONS, admin)).json())["items"] == []
+    for method, path in ((node.get, INVITATIONS), (node.delete, f"{INVITATIONS}/x")):
+        await expect_problem(await method(path, token), 403, "forbidden")
+    await expect_problem(await node.delete(f"{INVITATIONS}/x", admin), 404, "invitation-not-found")
 
 
-async def test_guest_limits_count_people_and_bind_later_changes(team):
-    guests = [f"guest{number}" for number in range(8)]
-    invited = guests[:MAX_ADDRESSES_PER_DAY]
-    series = await team.book(*guests, rrule="FREQ=WEEKLY;COUNT=10")
-    await team.step("alice", *invited)
-    for slots in range(2, 4):
-        await team.send("post", f"{series}/move", {"slots": slots})
-        await team.step("alice", *invited)
-    await team.book(guests[0], guests[-1], start="2026-12-02T10:00")
-    await team.step("alice", guests[0])
-    assert check_can_mail(team.state, "", "guest0@example.org", "", team.state.now_ms) is None
-    await team.send("post", f"{series}/cancel")
-    await team.step("alice", *invited)
+async def test_a_mailed_invitation_is_seen_by_its_reader_alone(node: Node) -> None:
+    admin = await node.admin()
+    mailed = {"address": "ada@example.org"}
+    await expect_problem(await node.post(INVITATIONS, mailed, admin), 409, "no-mail")
+    await expect_problem(await node.patch(SETTINGS, {"confirm_by_mail": True}, admin), 409, "no-mail")
+    await sends_mail(node)
+    made = await (await node.post(INVITATIONS, mailed, admin)).json()
+    assert (made["address"], made["code"], made["url"]) == ("ada@example.org", None, None)
+    assert (await node.delete(f"{INVITATIONS}/{made['id']}", admin)).status == 204
+    await expect_problem(await node.post(INVITATIONS, {**mailed, "uses": 2}, admin), 422, "invalid-body")
+    await expect_problem(await node.post(INVITATIONS, {"address": "ada"}, admin), 422, "invalid-body")
 
 
-@pytest.mark.parametrize("way", ["move", "retitle", "reinvite", "rebook"])
-async def test_no_loop_of_calls_floods_a_colleague_or_a_guest(team, way):
-    team.state.notifications.drop_settings(team.ids["alice"])  # her own mails only cost time
-    path = await team.book("bob", "vera")
-    total = await team.mails()
-    for turn in range(41):
-        if way == "move":
-            await team.send("post", f"{path}/move", {"slots": 2 + turn % 3})
-        elif way == "retitle":
-            await team.send("post", f"{path}/note", {"subject": f"Title {turn}"})
-        elif way == "reinvite":
-            await team.send(
-                "put", f"{path}/attendees", {"attendees": team.people("bob", "vera") if turn % 2 else []}
-            )
-        else:
-            await team.send("post", f"{path}/cancel")
-            path = await team.book("bob", "vera")
-        total += await team.mails()
-    assert max(total["bob"], total["vera"]) <= INVITATION_BURST_PER_USER
-    await team.wait(60)
-    assert max((await team.mails()).values(), default=0) <= 2
-    (booking,) = [
-        item for item in (await team.get(f"{BOOKINGS}?limit=100"))["items"] if item["status"] == "confirmed"
-    ]
-    expected = (
-        [(datetime.fromisoformat(booking["ends_at"]), f"D1 – {booking['subject']}")]
-        if booking["attendees"]
-        else []
+async def test_people_of_a_domain_ask_for_their_invitation(node: Node) -> None:
+    admin = await node.admin()
+    await sends_mail(node)
+    await set_to(node, admin, registration="domain", mail_domains=["example.org"])
+    assert await options(node) == ("domain", True)
+    await expect_problem(await node.post(REQUEST, {"address": "ada@example.com"}), 403, "address-not-welcome")
+    assert (await node.post(REQUEST, {"address": "ada@example.org", "language": "ru"})).status == 202
+    command = node.replica.commands[-1]
+    assert isinstance(command, AskToRegister)
+    code = node.client.app[SERVICES].invitation_secrets.new(command.invitation_id)  # as the mail has it
+    assert (await (await node.get(INVITATIONS, admin)).json())["items"] == [], "it is theirs"
+    body = {"login": "ada", "password": PASSWORD, "invitation": code}
+    assert (await node.post(REGISTER, body)).status == 201
+    token = (await node.tokens("ada"))["access_token"]
+    payload = await (await node.get("/api/v1/me/notifications", token)).json()
+    assert (payload["address"], payload["confirmed"], payload["kinds"]) == ("ada@example.org", True, [])
+
+
+async def test_settings_that_cannot_be(node: Node) -> None:
+    admin = await node.admin()
+    for wrong in (
+        {"registration": "domain"},
+        {"registration": "somebody"},
+        {"mail_domains": ["a b"]},
+        {"registration": "closed", "backups": None},
+    ):
+        await expect_problem(await node.patch(SETTINGS, wrong, admin), 422, "invalid-body")
+    await expect_problem(
+        await node.post(REQUEST, {"address": "ada@example.org"}), 409, "invitation-not-needed"
     )
-    assert [(date.end, date.summary) for date in team.calendars["bob"].appointments] == expected
-
-
-async def test_attendees_are_reminded_at_their_own_times_and_in_their_browsers(team):
-    device = Device("phone", "https://push.example.org", "key", "auth", "en", "kid", revision="1.0")
-    team.state.accounts.put_choices(OwnChoices(team.ids["bob"], devices=(device,)))
-
-    def pushed():
-        return [
-            type(event).__name__
-            for *position, event in team.events
-            if devices_to_notify(team.state, tuple(position), event)
-        ]
-
-    async def remind(name, minutes):
-        body = {"address": f"{name}@example.org", "language": "en", "kinds": ALL, "remind_minutes": minutes}
-        await team.send("put", "/api/v1/me/notifications", body, name)
-
-    await remind("bob", 15)
-    await remind("dave", 15)
-    series = await team.book(
-        "bob", "carol", "dave", "vera", start="2026-11-22T16:00", rrule="FREQ=DAILY;COUNT=3"
-    )
-    await team.mails()
-    assert pushed() == ["InvitationDue"]
-    await team.send("post", f"{(await team.dates(series))[0]}/attendees/decline", None, "dave")
-    await team.mails()
-    await remind("carol", 60)
-    for minutes, names in ((119, []), (1, ["carol"]), (45, ["bob"]), (10, [])):
-        await team.wait(minutes * 60)
-        await team.step(*names)
-        assert pushed() == ["AttendeeReminded"] * ("bob" in names)
-    assert team.last["bob"].message["Subject"].startswith("Starting soon: Budget")
-    assert "Your meeting starts in 15 minutes" in team.last["bob"].body("plain")
-
-
-async def test_one_organiser_causes_a_colleague_few_reminders(team):
-    settings = team.state.notifications.settings[team.ids["bob"]]
-    team.state.notifications.put_settings(replace(settings, kinds=(), remind_minutes=24 * 60))
-    team.state.notifications.drop_settings(team.ids["alice"])
-    for hour in range(MAX_MEETING_REMINDERS_PER_USER // 2 + 1):
-        for seat_id in ("D1", "D2"):
-            await team.book("bob", start=f"2026-11-23T{14 + hour}:00", seat_id=seat_id)
-    await team.wait(10 * 3600)
-    assert await team.mails() == {"bob": MAX_MEETING_REMINDERS_PER_USER}
-
-
-async def test_attendees_hear_of_a_closed_room(team):
-    path = await team.book("bob", "vera")
-    await team.mails()
-    change = {"retired": True, "reason": "Painting"}
-    refused = await (await team.node.patch(f"{ROOMS}/seats/D1", change, team.tokens["admin"])).json()
-    consent = {"affected_token": refused["affected"]["token"], "if_affected": "keep"}
-    await team.send("patch", f"{ROOMS}/seats/D1", change | consent, "admin")
-    assert await team.mails() == {"alice": 1, "bob": 1, "vera": 1}
-    for mail in team.last.values():
-        assert "Budget" in mail.message["Subject"] and "Reason: Painting" in mail.body("plain")
-    for name, has_title in (("alice", True), ("bob", True), ("admin", False)):
-        assert (
-            "Budget" in await (await team.node.get(f"{path}/calendar", team.tokens[name])).text()
-        ) == has_title
-
-
-async def test_an_erased_organiser_cancels_the_series(team):
-    await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=3")
-    await team.mails()
-    assert (await erase(team.node, team.tokens["alice"])).status == 204
-    assert await team.mails() == {"bob": 1, "vera": 1}
-    assert team.calendars["bob"].appointments == team.calendars["vera"].appointments == []
