@@ -118,9 +118,8 @@ EXPIRED_KEYS_PER_ENTRY = 3_000  # idempotency keys of each class; the rest are d
 EXPIRED_SESSIONS_PER_ENTRY = 1_000
 # Expired rows of each other table that one entry deletes, such as invitations, reset links and throttle keys.
 EXPIRED_ROWS_PER_ENTRY = 1_000
-ERASED_AUTHOR_ROWS_PER_ENTRY = (
-    500  # rows of histories, and of the ledger, that lose an erased author in one entry
-)
+# rows of histories, and of the ledger, that lose an erased author in one entry
+ERASED_AUTHOR_ROWS_PER_ENTRY = 500
 ERASED_DEPUTIES_PER_ENTRY = 1_000  # lists of deputies from which one entry removes an erased user
 REPORTS_PER_ENTRY = 2_000  # subscribers to the monthly report; the leader sends another command for the rest
 MAX_GRACE_MINUTES = 24 * 60  # before a booking is released: invalid-body
@@ -145,18 +144,15 @@ MAX_HISTORY_MONTHS = 1_200  # of a retention period: invalid-body
 MAX_PASS_ACCOUNTS = 200_000  # holders of passes, counted once for each unit: too-many-passes
 MAX_PASS_LOTS = 50  # different expiry dates in one balance: too-many-passes
 MAX_PASS_AMOUNT = 100_000  # days or hours in one grant or correction: invalid-body
-MAX_LEDGER_LINES = (
-    200_000  # lines of the ledger of passes; refunds are netted, else the oldest line is deleted
-)
+# lines of the ledger of passes; refunds are netted, else the oldest line is deleted
+MAX_LEDGER_LINES = 200_000
 MAX_LEDGER_LINES_PER_HOLDER = 5_000  # as MAX_LEDGER_LINES, for one holder
 RENEWED_PASS_DAYS = 30  # how much longer a pass lasts that the office refunds too late to be used
-PAYMENTS_EXAMINED = (
-    32  # a user's latest paid bookings, with which a refund exchanges its pass for one that lasts longer
-)
+# a user's latest paid bookings, with which a refund exchanges its pass for one that lasts longer
+PAYMENTS_EXAMINED = 32
 STAFF_UNDO_MS = 3600 * 1000  # after its start, staff can still undo a booking with a full refund
-PROMOTION_NOTICE_MS = (
-    3600 * 1000
-)  # a waitlist promotion that comes less than this before the cutoff can be given back
+# a waitlist promotion that comes less than this before the cutoff can be given back
+PROMOTION_NOTICE_MS = 3600 * 1000
 PROMOTION_RETURN_MS = 15 * 60 * 1000  # until this long after its start
 LEDGER_SWEEP_STEP = 2_000  # lines that one entry examines for a retention period; the rest in the next entry
 MAX_SINKS = 20  # webhooks and other sinks: too-many-sinks

@@ -114,9 +114,8 @@ async def bookings_on(replica: Replica, space: Space, on: date) -> list[Booking]
         async for some in replica.archive.beginning_in(archived, ranges, ends_after=first):
             touching += [each for each in some if was_used(each)]
     if space.id in state.assignments.by_space:
-        used: dict[
-            str, list[tuple[int, int]]
-        ] = {}  # a booking that was kept has the desk instead of its holder
+        # a booking that was kept has the desk instead of its holder
+        used: dict[str, list[tuple[int, int]]] = {}
         async for booking in paced(touching):
             if booking.status != "requested":
                 cells = (

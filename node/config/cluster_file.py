@@ -52,9 +52,8 @@ MAX_SNAPSHOT_EVERY_ENTRIES = 10_000_000
 MAX_SPACES = 100
 # They are created by one command, which must stay far below the size limit of a log entry.
 MAX_SEATS_IN_ALL = 2_000
-MAX_BOOTSTRAP_BYTES = (
-    192 << 10
-)  # of that command's spaces; a command may have 256 KiB (node/raft/proposals.py)
+# of that command's spaces; a command may have 256 KiB (node/raft/proposals.py)
+MAX_BOOTSTRAP_BYTES = 192 << 10
 CELL_MINUTES = CELL_SECONDS // 60
 DAY_MINUTES = 24 * 60
 

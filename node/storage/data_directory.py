@@ -59,9 +59,8 @@ class DiskIdentity(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit
     cluster: str
     node_id: str
     incarnation: str
-    birth: (
-        ConfigurationAt  # index 0: from cluster.yml; above: the configuration that a joining member was given
-    )
+    # index 0: from cluster.yml; above: the configuration that a joining member was given
+    birth: ConfigurationAt
     crc32: int = 0  # of the file with 0 here: a flipped bit must not pass for another disk
 
     @property

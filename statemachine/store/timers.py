@@ -31,9 +31,8 @@ class Timers:
     def __init__(self) -> None:
         self.due_ms: dict[str, int] = {}  # by subject
         self._heap: list[tuple[int, str]] = []  # the same, plus stale entries of cancelled or reset timers
-        self.suspended: dict[
-            str, None
-        ] = {}  # subjects that never come due (`statemachine.steps`); not derived
+        # subjects that never come due (`statemachine.steps`); not derived
+        self.suspended: dict[str, None] = {}
 
     def set(self, subject: str, at_ms: int) -> None:
         """From now on it is due at this moment, and at no other."""

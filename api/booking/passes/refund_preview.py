@@ -66,7 +66,8 @@ def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Bo
         settle(trial, *bill)
         return in_units(unit, balance() - before)
 
-    if_cancelled = if_ended = None
+    if_cancelled: int | float | None = None
+    if_ended: int | float | None = None
     if cutoff.check_cancel_policy(state, reading, actor_id, booking) is None:
         cancelled = replace(booking, status="cancelled", cancelled_at_ms=reading.now_ms)
         if_cancelled = refund(bills.after_end(state, reading, booking, cancelled, actor_id, revoked=False))

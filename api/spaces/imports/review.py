@@ -125,9 +125,8 @@ class Review:
         self._past: list[Entry] = []  # in the order of the file
         self._past_by_day: dict[int, list[Entry]] = {}
         self._spans: dict[str, tuple[int, int]] = {}  # of the past bookings, by space
-        self._places: dict[
-            str, dict[int, tuple[Entry, ...]]
-        ] = {}  # by seat, and each UTC day that they touch
+        # by seat, and each UTC day that they touch
+        self._places: dict[str, dict[int, tuple[Entry, ...]]] = {}
 
     async def check_rows(
         self, batches: Iterable[list[Row]], checked: Callable[[int], None] = lambda _: None

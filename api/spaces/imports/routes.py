@@ -59,9 +59,8 @@ from deskraft.wire.problems import LineView, ReadingView
 from deskraft.wire.tables import ImportView
 
 BOOKINGS_A_TURN = 100  # rows of an import that are resolved in one turn of the event loop
-MAX_ARCHIVED_COMPARED = (
-    20_000  # bookings that one request compares with its history: the line error too-much-history
-)
+# bookings that one request compares with its history: the line error too-much-history
+MAX_ARCHIVED_COMPARED = 20_000
 
 
 ROUTES = Routes()

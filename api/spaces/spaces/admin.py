@@ -90,9 +90,8 @@ from deskraft.wire.spaces import ManagedSpacesView, ManagedSpaceView, SpaceChang
 from deskraft.wire.tables import ImportView
 
 MAX_LISTED = 200  # affected bookings per response; `count` is the total
-MAX_SCANNED_SEAT_DAYS = (
-    50_000  # that one log entry looks through for a change of hours; more are left to later entries
-)
+# that one log entry looks through for a change of hours; more are left to later entries
+MAX_SCANNED_SEAT_DAYS = 50_000
 
 Account = Callable[[], ImportView | None]
 Make = Callable[[State], Command | None]

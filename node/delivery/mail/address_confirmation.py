@@ -24,9 +24,8 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.statemachine.delivery.address_consent.rules import mailbox_of
 
 CODE_CHARACTERS = 10
-SERIES_MARK = (
-    "s"  # a guest's link names `BOOKING-NUMBER`; with this after it, the whole series of that booking
-)
+# a guest's link names `BOOKING-NUMBER`; with this after it, the whole series of that booking
+SERIES_MARK = "s"
 _PURPOSE = b"mail address code"
 _REFUSAL_PURPOSE = b"mail address refusal"
 _REFUSAL = re.compile(r"([0-9a-z-]{1,64})\.([0-9a-f]{1,64})\.([0-9a-f]{32})", re.ASCII)

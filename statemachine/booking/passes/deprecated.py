@@ -40,9 +40,8 @@ def charge_booking(
     payment = tables.passes.payments.get(booking.id)
     if dues or payment is not None:
         transaction = Transaction(tables, context)
-        user_id = (
-            booking.user_id if payment is None else payment.user_id
-        )  # an erasure anonymises the booking first
+        # an erasure anonymises the booking first
+        user_id = booking.user_id if payment is None else payment.user_id
         shortfall = charge_dues(transaction, booking.id, user_id, dues, approved)
         assert shortfall is None, "`decide` has seen that it can be paid for"
         transaction.commit()

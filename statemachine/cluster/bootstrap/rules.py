@@ -58,6 +58,7 @@ def bootstrap_cluster(
 
 
 def _are_spaces_valid(spaces: tuple[NewSpace, ...]) -> bool:
+    """An empty list is valid in every version, because a bootstrap runs under the first. Releases up to 0.3.0 never propose one without spaces."""
     if len(spaces) > MAX_SPACES or len({space.id for space in spaces}) != len(spaces):
         return False
     return all(is_space_valid(space) for space in spaces)

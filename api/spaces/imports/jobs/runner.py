@@ -35,9 +35,8 @@ from deskraft.wire.tables import ImportJobView, ImportView
 
 MAX_JOB_ROWS = 250_000  # of the file of an import job: the line error too-many-rows
 MAX_JOB_FILE_BYTES = 64 * 1024 * 1024  # of the file of an import job: the line error file-too-large
-MAX_JOB_UNPACKED_BYTES = (
-    256 * 1024 * 1024
-)  # of the workbook of an import job: the line error workbook-too-large
+# of the workbook of an import job: the line error workbook-too-large
+MAX_JOB_UNPACKED_BYTES = 256 * 1024 * 1024
 MAX_JOBS = 4  # import jobs on one node: the longest unused is forgotten, or overloaded if all are running
 JOB_KEPT_SECONDS = 900  # an import job that is neither running nor asked for is forgotten then
 PART_ROWS = 100  # of an import job in one log entry

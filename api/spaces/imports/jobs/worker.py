@@ -30,9 +30,8 @@ from deskraft.wire.names import name_key
 from deskraft.wire.problems import LineView, ReadingView
 
 PROGRESS_ROWS = 1_000  # between two messages
-MAX_JOB_MEMORY_BYTES = (
-    1024 * 1024 * 1024
-)  # to parse the file of an import job: the line error sheet-too-large
+# to parse the file of an import job: the line error sheet-too-large
+MAX_JOB_MEMORY_BYTES = 1024 * 1024 * 1024
 _LENGTH_BYTES = 4
 
 

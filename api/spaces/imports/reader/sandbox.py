@@ -19,9 +19,8 @@ from deskraft.api.spaces.imports.reader.errors import LineError, too_many_rows
 from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, Cell, Workbook, open_archive
 from deskraft.api.spaces.imports.reader.workbook_size import sheet_too_large
 
-MAX_WORKBOOK_MEMORY_BYTES = (
-    256 * 1024 * 1024
-)  # to parse the workbook of one request: the line error sheet-too-large
+# to parse the workbook of one request: the line error sheet-too-large
+MAX_WORKBOOK_MEMORY_BYTES = 256 * 1024 * 1024
 MAX_WORKBOOK_SECONDS = 10  # to parse the workbook of one request: the line error workbook-too-large
 _SPARE_ROWS = 200  # for titles, repeated headers and ruled lines
 

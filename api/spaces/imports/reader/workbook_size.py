@@ -10,9 +10,8 @@ from deskraft.api.spaces.imports.reader.errors import LineError
 MAX_ROW_ELEMENTS = 100_000  # XML elements in one row of a workbook: the line error sheet-too-large
 # Every real cell has its own address, so sheets compress to no less than about a byte for each element.
 _FREE_ELEMENTS, _ELEMENTS_PER_BYTE = 200_000, 8
-_LONGEST_TOKEN_BYTES = (
-    512 * 1024
-)  # a cell has 32,767 characters; XML parsers take quadratic time over a long tag
+# a cell has 32,767 characters; XML parsers take quadratic time over a long tag
+_LONGEST_TOKEN_BYTES = 512 * 1024
 _MAX_PARTS = 2_000
 _CHUNK_BYTES = 64 * 1024
 _ROW_END = re.compile(rb"</(?:\w+:)?row>|<(?:\w+:)?row\b[^<>]*/>")
