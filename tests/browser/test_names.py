@@ -52,7 +52,7 @@ async def test_an_invitation_makes_named_staff(node: Node, open_page: OpenPage, 
     await expect(invited.locator("#who")).to_have_text("Сеня <b>")
     await check_layout(invited)
     await page.locator(".filters select").first.select_option("staff")
-    await expect(page.locator("ul.admin-list.card a")).to_have_text(["Сеня <b>"])
+    await expect(page.locator(".data-table tbody th a")).to_have_text(["Сеня <b>"])
     await check_layout(page)
     await page.get_by_role("link", name="Сеня <b>").click()
     await expect(page.locator("h1")).to_contain_text("Сеня <b>")
@@ -71,7 +71,7 @@ async def test_staff_book_for_a_member_extend_and_end(
     await check_layout(page)
     await page.locator(".desk-past").click()
     await expect(hours.first).to_have_text("08:00")
-    await page.locator("form.row select").last.select_option("list")
+    await page.locator(".segmented [value=list]").click()
 
     await page.locator(".view-head button.main").click()
     await page.locator("[name=who]").fill("jlee")
@@ -81,7 +81,7 @@ async def test_staff_book_for_a_member_extend_and_end(
     await expect(options.last).to_have_attribute("data-person", "guest")
     await check_layout(page)
     await page.keyboard.press("Enter")
-    await expect(row(page, "Jennifer Lee")).to_contain_text("10:00–11:00")
+    await expect(row(page, "Jennifer Lee")).to_contain_text("10:00–12:00")
     token = (await node.tokens("jlee"))["access_token"]
     assert len((await (await node.get("/history", token)).json())["items"]) == 1
 
