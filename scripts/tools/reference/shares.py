@@ -193,7 +193,7 @@ NOT_SHARED = {
         routes.MAX_LOGIN_ATTEMPTS relying_party.MAX_ANSWER_BYTES handlers.MAX_RESOLUTIONS password_strength.MAX_BYTES
         password_strength.MAX_KNOWN_WORDS password_strength.MAX_STAND_INS history.MAX_SEARCHES short_routes.MAX_SEATS_SEARCHED
         people_search.MAX_MATCHES routes.MAX_RECENT_BOOKINGS search.MAX_OFFERED recurrence.MAX_INTERVAL recurrence.MAX_PASSED_OVER
-        nearest.MAX_ALTERNATIVES nearest.MAX_LOOKUPS nearest.MAX_DECISIONS inbox.MAX_ITEMS inbox.MAX_AGE_MS inbox.MAX_INDEX
+        nearest.MAX_ALTERNATIVES nearest.MAX_LOOKUPS nearest.MAX_DECISIONS inbox.MAX_ITEMS inbox.MAX_INDEX
         routes.MAX_DAYS_GIVEN_UP suggestions.MAX_SUGGESTED
         pass_warnings.MAX_WARNINGS client_address.MAX_HOPS endpoint.MAX_LIMIT endpoint.MAX_BODY_BYTES
         fingerprints.MAX_SPELLINGS fingerprints.MAX_SPELLED_BYTES local_time.MAX_SLOTS routes.MAX_FILTER_WORDS
