@@ -8,10 +8,12 @@ from deskraft.statemachine.accounts.choices.model import (
     AddDevice,
     ChoicesChanged,
     Device,
+    MarkInboxRead,
     OwnChoices,
     RemoveDevice,
     SetDeputies,
     SetFavourites,
+    SetListed,
     ShowTo,
 )
 from deskraft.statemachine.accounts.choices.rules import is_shown
@@ -194,4 +196,29 @@ def test_who_is_blocked_gets_nothing_and_who_is_erased_stands_in_for_nobody() ->
     assert world.do(EraseAccount("hash-bob"), session="s-bob").ok
     assert not world.state.accounts.choices
     assert not world.state.accounts.represents
+    assert_valid(world)
+
+
+def version_4_world() -> World:
+    world = World()
+    for version in (2, 3, 4):
+        assert world.do(RaiseVersion(version)).ok
+    return world
+
+
+def test_a_user_leaves_the_directory_and_returns() -> None:
+    world = version_4_world()
+    assert world.do(SetListed(listed=False), session="s-ann").ok
+    assert world.state.accounts.choices["ann"].unlisted
+    assert world.do(SetListed(listed=True), session="s-ann").ok
+    assert "ann" not in world.state.accounts.choices
+    assert_valid(world)
+
+
+def test_the_read_marker_neither_goes_back_nor_covers_later_entries() -> None:
+    world = version_4_world()
+    last_index = world.state.index
+    for index in (last_index + 100, 1):
+        assert world.do(MarkInboxRead(index), session="s-ann").ok
+        assert world.state.accounts.choices["ann"].inbox_read_index == last_index
     assert_valid(world)

@@ -1,0 +1,64 @@
+"""A personal link sets the first password of an imported account, once."""
+
+from __future__ import annotations
+
+import pytest
+
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    PersonalLink,
+)
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
+from scripts.tools.model.builders import DAY_MS, World
+from tests.statemachine.test_registration import assert_valid, secret
+
+
+@pytest.fixture
+def world() -> World:
+    world = World()
+    for version in (2, 3, 4):
+        assert world.do(RaiseVersion(version)).ok
+    people = (NewPerson("kim", "kim", "kim", address="kim@example.org"),)
+    assert world.do(ImportPeople(people), session="s-root").ok
+    return world
+
+
+def invite(world: World, name: str, user_id: str = "kim", *, by_mail: bool = False) -> Outcome:
+    command = InvitePeople(name, (PersonalLink(user_id, secret(name)),), DAY_MS, by_mail, "en")
+    return world.do(command, session="s-root")
+
+
+def accept(world: World, name: str, password_hash: str = "first") -> str:
+    return world.do(AcceptInvitation(secret(name), password_hash)).code
+
+
+@pytest.mark.parametrize("by_mail", [False, True])
+def test_a_link_works_once_and_confirms_the_address_only_if_mailed(world: World, by_mail: bool) -> None:
+    assert invite(world, "link", by_mail=by_mail).ok
+    assert accept(world, "link") == "ok"
+    assert accept(world, "link", "second") == "invitation-ended"
+    assert world.state.accounts.users["kim"].password_hash == "first"
+    assert world.state.notifications.settings["kim"].confirmed == by_mail
+    assert_valid(world)
+
+
+def test_inviting_again_voids_the_earlier_link(world: World) -> None:
+    assert invite(world, "old").ok
+    assert invite(world, "new").ok
+    assert [accept(world, "old"), accept(world, "new")] == ["invitation-ended", "ok"]
+    assert_valid(world)
+
+
+def test_a_link_expires(world: World) -> None:
+    assert invite(world, "link").ok
+    world.now_ms += DAY_MS + 1
+    assert accept(world, "link") == "invitation-ended"
+
+
+def test_an_account_with_a_password_gets_no_link(world: World) -> None:
+    assert invite(world, "link", "ann").ok
+    assert accept(world, "link") == "invitation-ended"
+    assert world.state.accounts.users["ann"].password_hash == "hash-ann"
