@@ -76,6 +76,7 @@ def test_log_in_book_history_log_out(shell: Shell, node: FakeNode) -> None:
     """The three journeys, typed."""
     node.on("POST /book", ok(BOOKING, 201))
     node.on("POST /api/v1/bookings/b1/cancel", ok(BOOKING | {"status": "cancelled"}))
+    node.on("GET /api/v1/bookings", ok({"items": [BOOKING], "next": None}))  # "b1" might name a seat
     node.on("GET /history", ok({"items": [BOOKING], "next": None}))
     node.on("POST /api/v1/auth/logout", no_content)
     result = shell("login", "ada")

@@ -79,6 +79,7 @@ def test_steps_and_reasons(shell: Shell, node: FakeNode) -> None:
     assert lines[2].rstrip().endswith("ill")
     assert len(json.loads(shell("steps", "b1", "--json").stdout)["items"]) == 2
     node.on("POST /api/v1/bookings/b1/cancel", ok(BOOKING | {"status": "cancelled"}))
+    node.on("GET /api/v1/bookings", ok({"items": [BOOKING], "next": None}))  # "b1" might name a seat
     assert shell("cancel", "b1", "--reason", "ill").exit_code == 0
     assert node.asked("POST /api/v1/bookings/b1/cancel")[0].body == {"reason": "ill"}
 

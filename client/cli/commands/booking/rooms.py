@@ -84,7 +84,7 @@ def room() -> None:
 @_space
 @context.everywhere
 def find(date: str, time: str, people: int, minutes: int, space_id: str | None) -> None:
-    """Show the free rooms, the smallest first, or else the nearest free times.
+    """Show the free rooms, or else the nearest free times.
 
     \b
     Example:
