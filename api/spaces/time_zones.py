@@ -73,6 +73,7 @@ async def shifted_spaces(state: State, now_ms: int) -> list[ShiftedSpaceView]:
     async for space in paced(list(state.spaces.by_id.values()), 1):
         offsets, history = _offsets(space.timezone), state.zone_data.get(space.timezone, ())
         system_zone = overridden_timezone(space.timezone) if offsets else None
+        await asyncio.sleep(0)  # finding a zone's offsets fills a turn, and the system's come next
         system = offsets_of(system_zone) if system_zone else offsets
         if not offsets or (system == offsets and all(data.offsets == offsets for data in history)):
             continue
