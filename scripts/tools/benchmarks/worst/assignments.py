@@ -57,19 +57,11 @@ def _store(office: Office, new: NewAssignment) -> None:
 def assign_every_desk(office: Office) -> None:
     """From the first empty day on, each with some days given away. The first is the member's, with as many as it may have."""
     first = FIRST + EMPTY_DAY
-    released = tuple(
-        (first + 2 * at + 1,) * 2 for at in range(office.size.request(limits.MAX_COMING_RELEASES))
-    )
     for seat in range(office.size.seats):
-        _store(
-            office,
-            _new(
-                seat,
-                office.people[-seat] if seat else MEMBER,
-                first,
-                released=released[:4] if seat else released,
-            ),
-        )
+        # The others have as many at every size, so that the rows grow only with the desks.
+        count = 4 if seat else office.size.request(limits.MAX_COMING_RELEASES)
+        released = tuple((first + 2 * at + 1,) * 2 for at in range(count))
+        _store(office, _new(seat, office.people[-seat] if seat else MEMBER, first, released=released))
 
 
 @command(AssignSeat)

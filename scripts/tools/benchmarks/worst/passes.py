@@ -12,9 +12,12 @@ from deskraft.statemachine.booking.passes.model import (
     AccountKey,
     Adjustment,
     AdjustPasses,
+    Due,
     LedgerLine,
     Lot,
+    Paid,
     PassAccount,
+    Payment,
 )
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
@@ -54,6 +57,19 @@ def fill(office: Office) -> None:
         passes.add_line(
             LedgerLine(number, office.now_ms, key, "spent", -1, 1, 0, key.user_id or MEMBER, "b0", SPACE, 1)
         )
+
+
+def pay_for_a_week(office: Office, booking_id: str) -> None:
+    """Make a booking of `MEMBER` hold seven desk days, which a refund returns to a balance with every expiry date taken."""
+    key = AccountKey(MEMBER, "", "day")
+    _give(office, key, 2 * office.now_ms)
+    account = office.state.passes.accounts[key]
+    dues = tuple(Due("day", SPACE, date_of(day).toordinal(), cell(day), cell(day + 1)) for day in range(7))
+    paid = tuple(
+        Paid(key, account.number, lot, SPACE, due.day, office.now_ms)
+        for due, lot in zip(dues, account.lots, strict=False)
+    )
+    office.state.passes.put_payment(Payment(booking_id, MEMBER, dues, (), paid))
 
 
 @command(AdjustPasses, "for a large group whose members wait")
@@ -124,6 +140,7 @@ def _purge_places(office: Office) -> None:
 
 
 read("/api/v1/me/passes", "?limit=200", by=MEMBER)
+read("/api/v1/bookings/{booking_id}/refund", by=MEMBER)
 read(
     "/api/v1/spaces/{space_id}/cost",
     f"?seat_id=s0&starts_at={date_of(EMPTY_DAY)}T00:00:00Z&slots=168",

@@ -20,6 +20,7 @@ from scripts.tools.benchmarks.worst.accounts import SECRET, add_requests
 from scripts.tools.benchmarks.worst.assignments import assign_every_desk
 from scripts.tools.benchmarks.worst.meters import Meter, Work
 from scripts.tools.benchmarks.worst.office import Office
+from scripts.tools.benchmarks.worst.passes import pay_for_a_week
 from scripts.tools.benchmarks.worst.reads import PLACEHOLDERS
 from scripts.tools.benchmarks.worst.registry import RequestCase
 from scripts.tools.model.builders import DAY_MS
@@ -50,6 +51,7 @@ def measure(cases: Iterable[RequestCase], office: Office, meter: Meter) -> dict[
     """Send each request once, so that no cache has its answer. It changes the office."""
     add_requests(office, office.now_ms + DAY_MS, office.size.waiters)
     assign_every_desk(office)
+    pay_for_a_week(office, PLACEHOLDERS["booking_id"])
     selector = _TurnSelector(meter)
     with asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(selector)) as runner:
         return runner.run(_send_all(cases, office, meter, selector))
