@@ -293,6 +293,23 @@ async def test_erasure_refunds_the_group_and_leaves_no_trace(office: Office) -> 
     assert [each["balance"] for each in (await office.get(PASSES, office.admin))["items"]] == [1]
 
 
+@pytest.mark.parametrize(("by_admin", "left"), [(False, 1), (True, 2)])
+async def test_erasing_ones_own_account_does_not_avoid_the_cutoff(
+    office: Office, by_admin: bool, left: int
+) -> None:
+    await office.set(policy={"passes_required": True, "cancel_cutoff_minutes": 2 * 24 * 60})
+    await office.grant(2, group_id="team")
+    await office.book(1), await office.book(5)
+    if by_admin:
+        response = await office.node.delete(f"/api/v1/admin/users/{office.alice_id}", office.admin)
+    else:
+        response = await erase(office.node, office.alice)
+    assert response.status == 204
+    assert [each["balance"] for each in (await office.get(PASSES, office.admin))["items"]] == [left]
+    passes = office.node.replica.state.passes
+    assert office.alice_id not in repr([passes.accounts, passes.payments, passes.ledger, passes.lines_of])
+
+
 async def test_a_deleted_group_gets_no_refund_nor_does_its_namesake(office: Office) -> None:
     await office.grant(1, group_id="team")
     await expect_problem(await office.node.delete(f"{GROUPS}/team", office.admin), 409, "group-has-passes")

@@ -56,6 +56,7 @@ from deskraft.statemachine.archive.sweep import erase_archived
 from deskraft.statemachine.booking.assignments import ending as assignments
 from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.passes.charging import forfeit_inside_cutoff
 from deskraft.statemachine.booking.passes.retention import close_accounts
 from deskraft.statemachine.booking.policies import DECISION_VERSION
 from deskraft.statemachine.booking.rooms.notices import erase_attendee
@@ -368,6 +369,7 @@ def erase_account(
         return context.refuse("credentials-changed")
     if is_last_administrator(tables, user):
         return context.refuse("last-administrator")
+    forfeit_inside_cutoff(tables, context, user.id, ERASE_STEP)
     return erase(tables, context, user, ERASED, "account-erased")
 
 

@@ -9,6 +9,7 @@ answer needs another pass.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from heapq import nsmallest
 
 from msgspec.structs import replace
 
@@ -16,7 +17,7 @@ from deskraft.statemachine.booking import cutoff, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes import bills, deprecated, prices
-from deskraft.statemachine.booking.passes.dues import Dues
+from deskraft.statemachine.booking.passes.dues import Dues, union, within
 from deskraft.statemachine.booking.passes.model import CHARGING_VERSION, Cause, Payment
 from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.passes.settlement import settle
@@ -188,6 +189,21 @@ def charge_ended(
         deprecated.charge_ended(tables, context, before, ended)
     else:
         charge(tables, context, *bills.after_end(tables, context, before, ended, actor_id, revoked=revoked))
+
+
+def forfeit_inside_cutoff(tables: Tables, context: ApplyContext, user_id: str, limit: int) -> None:
+    """A user is about to lose all bookings by their own choice. Of the next `limit`, what they could not cancel stays paid."""
+    payments = tables.passes.payments
+    if tables.version < CHARGING_VERSION or user_id not in tables.passes.payments_of:
+        return
+    upcoming = tables.bookings.upcoming_of(user_id, context.now_ms)
+    paid = (tables.bookings.by_id[booking_id] for booking_id in upcoming if booking_id in payments)
+    for booking in nsmallest(limit, paid, key=lambda booking: (booking.start_cell, booking.id)):
+        context.work += TRIAL_WORK
+        end_cell = cutoff.refundable_from(tables, context, user_id, booking)
+        if binding := within(prices.approved_dues(tables, booking), 0, end_cell):
+            payment = payments[booking.id]
+            tables.passes.put_payment(replace(payment, forfeited=union(payment.forfeited, binding)))
 
 
 def note_affected(tables: Tables, booking: Booking, at_ms: int) -> None:
