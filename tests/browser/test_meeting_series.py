@@ -3,7 +3,8 @@
 from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_front_desk import BOOKINGS
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import BOOKINGS, id_of
 from tests.api.test_rooms import Office
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import log_in, row_action
@@ -32,6 +33,7 @@ async def book_weekly(page, room, time, title, weeks, members=(), guests=()):
 
 async def move(page, row, time, scope):
     await row_action(page.locator("[data-booking]").nth(row), "move")
+    await expect(page.locator("dialog fieldset:has([name=move-seat]) legend")).to_have_text("Room")
     await page.locator("dialog [name=scope]").select_option(scope)
     await page.locator(f"dialog label:has([name=move-time][value*='T{time}'])").click()
     await page.locator("dialog footer .main").click()
@@ -91,3 +93,17 @@ async def test_the_organiser_changes_one_date_or_all(node, open_page):
     await answer_for(page, 1, "cancel", "Only this one", 3)
     await answer_for(page, 2, "cancel", "All dates (3)", 0)
     assert await meetings(carol, "id") == []
+
+
+async def test_moving_all_dates_says_that_each_is_charged(node, open_page):
+    office = await Office().open(node)
+    page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
+    await book_weekly(page, "B1", "10:00", "Budget", 2)
+    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, office.admin))
+    grant = {"user_id": await id_of(node, office.alice), "unit": "room_hour", "amount": 5}
+    await good(await node.post("/api/v1/admin/passes", grant, office.admin), 201)
+    await page.reload()
+    await row_action(page.locator("[data-booking]").first, "move")
+    await page.locator("dialog [name=scope]").select_option("all")
+    await page.locator("dialog label:has([name=move-time][value*='T14:00'])").click()
+    await expect(page.locator("dialog [data-cost]")).to_contain_text("each time")

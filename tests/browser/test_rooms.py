@@ -6,7 +6,7 @@ import pytest
 from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import good
+from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_rooms import Office
 from tests.browser.booking import bar, set_hours, tile
@@ -84,6 +84,18 @@ async def test_a_weekly_meeting_names_the_days_that_are_taken(node, open_page):
     await submit(page)
     await expect(page.locator(".toast")).to_contain_text("3 of 4")
     assert len((await office.get(BOOKINGS, office.bob))["items"]) == 3
+
+
+async def test_a_weekly_meeting_says_that_later_dates_are_too_far_ahead(node, open_page):
+    office = await Office().open(node)
+    await good(await node.patch(HQ, {"room_policy": {"horizon_days": 60}}, office.admin))
+    page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
+    await page.locator("[name=time]").select_option("14:00")
+    await expect(page.locator("[data-room=A1]")).to_contain_text("14:00")
+    await page.locator("[data-room=A1] button").click()
+    await page.locator("dialog [name=weeks]").select_option("12")
+    await submit(page)
+    await expect(page.locator(".toast")).to_contain_text("that far ahead")
 
 
 async def test_the_booking_screen_finds_desks_and_books_rooms(node, open_page):

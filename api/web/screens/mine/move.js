@@ -208,7 +208,7 @@ function drawChoices(form) {
       ),
       chips(
         "move-seat",
-        translate("mine.seat"),
+        translate(roomOf(form.booking) ? "rooms.room" : "mine.seat"),
         seats.map((each) => ({ value: each.id, text: each.label })),
         form.seat,
         (value) => {
@@ -282,7 +282,8 @@ function drawSummary(form) {
     place && ["seat_id", "starts_at", "ends_at"].every((each) => place[each] === form.booking[each]);
   form.confirm.disabled = !place || same;
   const { seat_id, starts_at } = (!same && place) || {};
-  form.cost?.update({ seat_id, starts_at, slots: form.slots, booking_id: form.booking.id });
+  const repeats = Boolean(form.scope) && form.scope.read() !== "one";
+  form.cost?.update({ seat_id, starts_at, slots: form.slots, booking_id: form.booking.id }, repeats);
   form.summary.textContent = !place
     ? ""
     : same

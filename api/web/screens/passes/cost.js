@@ -21,7 +21,8 @@ function costText({ unit, amount, balance, affordable }, repeats) {
   const values = { amount: amountText(amount, unit), balance: amountText(balance, unit) };
   if (!affordable) return translate("passes.cost.short", values);
   if (amount < 0) return translate("passes.cost.refund", values);
-  if (repeats) return translate(unit === "day" ? "passes.cost.eachDay" : "passes.cost.each", values);
+  if (repeats && (amount || unit === "day"))
+    return translate(unit === "day" ? "passes.cost.eachDay" : "passes.cost.each", values);
   return translate(amount ? "passes.cost.paid" : "passes.cost.covered", values);
 }
 

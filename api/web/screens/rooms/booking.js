@@ -5,7 +5,7 @@ import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { placeName } from "../../lib/spaces.js";
 import { dayName, durationName, hoursName } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
+import { refusalText, toast } from "../../lib/ui.js";
 import { choice, field, fill, form } from "../admin/forms.js";
 import { reasonOf } from "../book/labels.js";
 import { costLine } from "../passes/cost.js";
@@ -56,8 +56,14 @@ function reportSeries({ items }) {
   const booked = items.map((item) => item.booking).filter(Boolean);
   const days = items.filter((item) => !item.booking).map((item) => dayName(item.starts_at, "weekday"));
   const values = { booked: booked.length, all: items.length, days: days.join("; ") };
+  const reasons = new Set(items.filter((item) => !item.booking).map(({ code }) => code));
   toast(
-    translate(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
+    [
+      translate(days.length ? "rooms.seriesPart" : "rooms.seriesDone", values),
+      ...["beyond-horizon", "no-pass"]
+        .filter((code) => reasons.has(code))
+        .map((code) => refusalText(code, {})),
+    ].join(" "),
     days.length ? { kind: "bad" } : {},
   );
   warnOfWithheld({ attendees: booked.flatMap((booking) => booking.attendees) });
