@@ -340,7 +340,7 @@ KINDS: dict[str, Kind] = {
     "no-pass": Kind(
         409,
         "There are not enough passes",
-        "The booking needs `limit` and the balance for its date is `left`, in days for a desk or in minutes for a room. Staff can grant more.",
+        "The booking needs `limit`, and the balance for its date is `left` (desk days, or room minutes). Ask staff for more passes.",
     ),
     "pass-expired": Kind(422, "That expiry date is in the past", "Nothing was granted."),
     "balance-too-low": Kind(409, "The balance is too low", "A correction cannot make it negative."),

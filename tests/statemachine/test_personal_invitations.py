@@ -42,6 +42,9 @@ def test_a_link_works_once_and_confirms_the_address_only_if_mailed(world: World,
     assert accept(world, "link", "second") == "invitation-ended"
     assert world.state.accounts.users["kim"].password_hash == "first"
     assert world.state.notifications.settings["kim"].confirmed == by_mail
+    assert ("confirmed" in world.state.notifications.settings["kim"].kinds) == by_mail, (
+        "meetings reach who joined by mail"
+    )
     assert_valid(world)
 
 

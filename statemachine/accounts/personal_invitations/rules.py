@@ -3,10 +3,12 @@
 An account has at most one, so inviting again voids the earlier link. It ends as a reset link does (`revocation/model.py`), and also as the
 other invitations of its maker do. It never opens an account that its owner has joined, and it works whatever the registration rule is.
 
-A mailed link proves access to the mailbox, so using it confirms the address. A link that an administrator passes on does not.
+A mailed link proves access to the mailbox, so using it confirms the address and turns its emails on. A link that an administrator passes on does not.
 """
 
 from __future__ import annotations
+
+from typing import get_args
 
 from msgspec.structs import replace
 
@@ -21,7 +23,7 @@ from deskraft.statemachine.accounts.registration.model import Invitation, Invite
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
-from deskraft.statemachine.delivery.notifications.model import AddressConfirmed
+from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, MailKind
 from deskraft.statemachine.limits import (
     MAX_CODES_PER_ADDRESS,
     MAX_IMPORTED,
@@ -146,7 +148,13 @@ def accept_invitation(
     if invitation.address and invitation.address == tables.notifications.imported_address(user_id):
         settings = tables.notifications.settings[user_id]
         tables.notifications.put_settings(
-            replace(settings, confirmed=True, language=invitation.language, revision=context.revision)
+            replace(
+                settings,
+                confirmed=True,
+                kinds=get_args(MailKind),
+                language=invitation.language,
+                revision=context.revision,
+            )
         )
         context.record(AddressConfirmed(user_id, context.now_ms))
     audit.record(
