@@ -74,7 +74,7 @@ PRODUCT = [
         "pass-not-refunded",
         "passes",
         "a pass is spent without a booking",
-        "it is refunded in the same entry, `Transaction.charge_dues`",
+        "it is refunded in the same entry, `settlement.settle`",
         "nothing is refunded",
         InWorld(promised.with_passes, patch=promised.nothing_is_refunded),
         "and bookings hold",

@@ -17,7 +17,7 @@ from deskraft.statemachine.booking.baskets import rules as baskets
 from deskraft.statemachine.booking.bookings import cancellation, placement
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.bookings.placement import claim, confirm
-from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes import refunds
 from deskraft.statemachine.booking.series import rules as series
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.booking.waitlist.rules import promote
@@ -70,7 +70,7 @@ def nothing_is_charged(patch: pytest.MonkeyPatch) -> None:
 
 def nothing_is_refunded(patch: pytest.MonkeyPatch) -> None:
     """A cancelled booking lets go of its pass, which goes nowhere."""
-    patch.setattr(Transaction, "_refund", lambda *_: None)
+    patch.setattr(refunds, "refund", lambda *_: None)
 
 
 def with_quotas() -> Settings:
