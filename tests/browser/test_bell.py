@@ -88,6 +88,8 @@ async def test_it_says_why_and_closes_as_people_expect(node: Node, open_page: Op
     alice, admin = await node.user("alice"), await node.admin()
     page = await own_screen(node, open_page, "mine")
     booking = await booked(node, alice, "A1", MONDAY, 10)
+    # Only what arrives after the inbox has loaded is announced.
+    await expect(page.locator("#bell-list li")).to_have_count(1)
     await called(node, admin, f"/api/v1/bookings/{booking['id']}/cancel", {"reason": "a burst pipe"})
     await expect(page.get_by_role("button", name="Notifications: 1 new")).to_be_visible()
     await expect(page.locator("#bell-said")).to_contain_text("Cancelled: Desk A1")
