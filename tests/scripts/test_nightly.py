@@ -24,3 +24,11 @@ def test_no_other_helper_reads_the_seed() -> None:
     helpers = (file for file in files if not file.name.startswith("test_"))
     reading = {file.name for file in helpers if "seed_of_run(" in file.read_text(encoding="utf-8")}
     assert reading == {"seeds.py", "arena.py"}
+
+
+def test_equivalent_mutants_exist_and_say_why() -> None:
+    marked = mutations.equivalent()
+    files = {f"deskraft/{key.split()[0]}" for key in marked}
+    keys = {mutant.key for file in files for mutant in mutations.mutants_of(file)}
+    assert marked.keys() - keys == set()
+    assert all(marked.values())

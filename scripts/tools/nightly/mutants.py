@@ -4,7 +4,10 @@
 
 A pytest session is collected once. First every test runs and is noted with the functions that it passes and the time that it takes. Then a sample of
 mutants, drawn by the seed, is tried in forked children, each against the quickest tests that pass its function, until one fails or the time
-for one mutant is over. Survivors are listed: each is a missing test, dead code, or a change that means the same.
+for one mutant is over. Survivors are listed: each is a missing test, dead code, or a change that means the same, which belongs in
+`equivalent_mutants.toml`. To check that a new test catches them:
+
+    python -m scripts.tools.nightly.mutants --only "statemachine/event_log.py" tests/statemachine/test_feed.py
 """
 
 from __future__ import annotations
@@ -20,6 +23,7 @@ import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from types import CodeType, FrameType
 from typing import Any
@@ -27,17 +31,12 @@ from typing import Any
 import pytest
 from _pytest.runner import runtestprotocol
 
-from scripts.tools.nightly.mutations import ROOMS, ROOT, Mutant, mutants, plant
+from scripts.tools.nightly.mutations import ROOMS, ROOT, Mutant, equivalent, mutants, plant
 
-TESTS = (
-    "tests/statemachine", "tests/scenarios", "tests/simulation/test_world.py",
-    *(f"tests/node/test_{name}.py" for name in (
-        "bootstrap", "elections", "identity", "inheriting", "membership", "outbox", "pipeline", "reads", "receipts", "replication", "requests",
-        "segments", "storage", "transfer", "verification", "writer",
-    )),
-)  # fmt: skip
-SECONDS_EACH = 20.0  # of tests, for one mutant
-SLOWER = 4.0  # a mutant that takes so much longer than its tests did is caught: it hangs
+TESTS = ("tests/statemachine", "tests/scenarios", "tests/simulation/test_world.py", "tests/node")
+SECONDS_EACH = 20.0  # of CPU time that the tests of one mutant took when they were measured
+SLOWER = 4.0  # a mutant that takes so much more CPU time than its tests did is caught: it loops
+WAIT_SECONDS = 600.0  # and one that has not ended by then waits for ever
 MEMORY_BYTES = 3 << 30
 CAUGHT, SURVIVED, UNFIT = 10, 11, 12  # how a child ends
 Function = tuple[str, str]
@@ -46,8 +45,8 @@ Function = tuple[str, str]
 class Session:
     """The plugin that runs mutants in place of tests."""
 
-    def __init__(self, seconds: float, seed: int, jobs: int) -> None:
-        self._seconds, self._seed, self._jobs = seconds, seed, jobs
+    def __init__(self, seconds: float, jobs: int, drawn: list[Mutant]) -> None:
+        self._seconds, self._jobs, self._drawn = seconds, jobs, drawn
         self.caught = 0
         self.survivors: list[Mutant] = []
         self.untested: list[Mutant] = []
@@ -57,8 +56,7 @@ class Session:
         """Instead of pytest's own."""
         session.config._tmp_path_factory.getbasetemp()  # type: ignore[attr-defined]  # one for all children
         passing = self._tests_of_functions(session.items)
-        drawn = mutants()
-        random.Random(self._seed).shuffle(drawn)
+        drawn = self._drawn
         print(f"{len(drawn)} mutants, {len(passing)} functions passed by tests", flush=True)
         running: dict[int, tuple[Mutant, float]] = {}
         ends_at = time.monotonic() + self._seconds
@@ -75,8 +73,8 @@ class Session:
                     if seconds + took <= SECONDS_EACH or not chosen:
                         chosen.append(session.items[number])
                         seconds += took
-                pid = _child(lambda mutant=mutant, chosen=chosen: _try(mutant, chosen))  # type: ignore[misc]  # such a lambda
-                running[pid] = mutant, time.monotonic() + 10 + SLOWER * seconds
+                pid = _child(partial(_try, mutant, chosen, 10 + int(SLOWER * seconds)))
+                running[pid] = mutant, time.monotonic() + WAIT_SECONDS
             self._poll(running)
             time.sleep(0.02)
         return True
@@ -96,6 +94,7 @@ class Session:
                 print(f"survived: {mutant}", flush=True)
             elif code != UNFIT:
                 self.caught += 1
+                print(f"caught: {mutant}", flush=True)
 
     def _tests_of_functions(self, items: list[pytest.Item]) -> dict[Function, list[tuple[float, int]]]:
         """Seconds and number of the tests that pass each function, from children that share the work."""
@@ -103,8 +102,7 @@ class Session:
         with tempfile.TemporaryDirectory() as folder:
             files = [Path(folder) / f"{part}.json" for part in range(self._jobs)]
             children = [
-                _child(lambda part=part, file=file: _note(items, part, self._jobs, file))  # type: ignore[misc]  # such a lambda
-                for part, file in enumerate(files)
+                _child(partial(_note, items, part, self._jobs, file)) for part, file in enumerate(files)
             ]
             for pid in children:
                 assert os.waitpid(pid, 0)[1] == 0, "the tests could not be measured"
@@ -148,12 +146,12 @@ def _note(items: list[pytest.Item], part: int, parts: int, file: Path) -> int:
     for number in chosen:
         following = items[number + parts] if number + parts < len(items) else None
         seen.clear()
-        begun = time.monotonic()
+        begun = time.process_time()
         sys.setprofile(called)
         passed = _passes(items[number], following)
         sys.setprofile(None)
         if passed:  # one that fails without any mutant proves nothing
-            seconds = time.monotonic() - begun
+            seconds = time.process_time() - begun
             functions = {
                 (str(Path(code.co_filename).relative_to(ROOT)), code.co_qualname.split(".<locals>")[0])
                 for code in seen
@@ -164,7 +162,8 @@ def _note(items: list[pytest.Item], part: int, parts: int, file: Path) -> int:
     return 0
 
 
-def _try(mutant: Mutant, items: list[pytest.Item]) -> int:
+def _try(mutant: Mutant, items: list[pytest.Item], cpu_seconds: int) -> int:
+    resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds))
     resource.setrlimit(resource.RLIMIT_AS, (MEMORY_BYTES, MEMORY_BYTES))
     if not plant(mutant):
         return UNFIT
@@ -186,11 +185,22 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
     parser.add_argument(
+        "--only", action="append", metavar="TEXT", help="only mutants whose names contain it; may be repeated"
+    )
+    parser.add_argument(
         "tests", nargs="*", default=TESTS, help="paths for pytest (default: all that are fast)"
     )
     chosen = parser.parse_args()
-    session = Session(chosen.minutes * 60, chosen.seed, chosen.jobs)
-    status = pytest.main(["-q", "-s", "-p", "no:cacheprovider", *chosen.tests], plugins=[session])
+    skipped = equivalent()
+    drawn = [mutant for mutant in mutants() if mutant.key not in skipped]
+    if chosen.only:
+        drawn = [mutant for mutant in drawn if any(text in mutant.key for text in chosen.only)]
+        if not drawn:
+            parser.error("no mutant has such a name")
+    random.Random(chosen.seed).shuffle(drawn)
+    session = Session(chosen.minutes * 60, chosen.jobs, drawn)
+    options = ["-q", "-s", "-p", "no:cacheprovider", "-m", "not members and not nightly"]
+    status = pytest.main([*options, *chosen.tests], plugins=[session])
     tried = session.caught + len(session.survivors)
     for name in sorted({f"{mutant.file} {mutant.name}" for mutant in session.untested}):
         print(f"not passed by these tests: {name}")

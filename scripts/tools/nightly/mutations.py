@@ -11,6 +11,8 @@ import ast
 import copy
 import gc
 import inspect
+import tomllib
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
@@ -19,6 +21,7 @@ from types import CodeType, FunctionType
 
 ROOT = Path(__file__).resolve().parents[3]
 ROOMS = ("deskraft/statemachine", "deskraft/node")
+EQUIVALENT = Path(__file__).with_name("equivalent_mutants.toml")
 SWAPS: dict[type[ast.AST], type[ast.AST]] = {
     ast.Lt: ast.LtE, ast.LtE: ast.Lt, ast.Gt: ast.GtE, ast.GtE: ast.Gt, ast.Eq: ast.NotEq, ast.NotEq: ast.Eq,
     ast.In: ast.NotIn, ast.NotIn: ast.In, ast.Is: ast.IsNot, ast.IsNot: ast.Is, ast.And: ast.Or, ast.Or: ast.And,
@@ -36,9 +39,16 @@ class Mutant:
     number: int
     line: int
     change: str
+    occurrence: int  # among the function's changes with the same description, from 1
+
+    @property
+    def key(self) -> str:
+        """A name that stays the same when other lines of the file change."""
+        suffix = f" #{self.occurrence}" if self.occurrence > 1 else ""
+        return f"{self.file.removeprefix('deskraft/')} {self.name}: {self.change}{suffix}"
 
     def __str__(self) -> str:
-        return f"{self.file}:{self.line} {self.name}: {self.change}"
+        return f"{self.key} (line {self.line})"
 
 
 @cache
@@ -122,13 +132,23 @@ def _change(node: ast.AST) -> ast.AST:
 
 def mutants() -> list[Mutant]:
     """Every mutant there is, in the order of the files."""
-    found = []
-    for path in sorted(path for room in ROOMS for path in (ROOT / room).rglob("*.py")):
-        file = str(path.relative_to(ROOT))
-        for name, function in _functions(_tree(file)):
-            for number, (node, change) in enumerate(_places(function.body)):
-                found.append(Mutant(file, name, number, getattr(node, "lineno", function.lineno), change))
-    return found
+    paths = sorted(path for room in ROOMS for path in (ROOT / room).rglob("*.py"))
+    return [mutant for path in paths for mutant in mutants_of(str(path.relative_to(ROOT)))]
+
+
+def mutants_of(file: str) -> Iterator[Mutant]:
+    """The mutants of one file, whose path is relative to the root."""
+    for name, function in _functions(_tree(file)):
+        occurrences: Counter[str] = Counter()
+        for number, (node, change) in enumerate(_places(function.body)):
+            occurrences[change] += 1
+            line = getattr(node, "lineno", function.lineno)
+            yield Mutant(file, name, number, line, change, occurrences[change])
+
+
+def equivalent() -> dict[str, str]:
+    """The keys of the mutants that change no behaviour, each with the reason."""
+    return tomllib.loads(EQUIVALENT.read_text(encoding="utf-8"))
 
 
 class _Replace(ast.NodeTransformer):
