@@ -195,14 +195,14 @@ def test_a_record_stays_small_and_knows_its_seeds(tmp_path: Path) -> None:
     assert path.stat().st_size < 10_000, "beside the names of the failpoints there is little"
     assert records.load(path).failpoints_never_struck == points()
     again = records.load(path)
-    assert "120 seeds, 2.00 simulated hours" in records.table(again)
+    assert again.simulated_hours == 2.0
     assert (again.seeds, again.faults, again.count) == (record.seeds, {"crash": len(seeds)}, 120)
 
 
-def test_a_record_of_another_commit_is_replaced() -> None:
-    record = records.Record(versions={"abc": 2, "abc-dirty": 1})
-    assert records.resumed(record, "abc-dirty") is record
-    assert records.resumed(record, "def") == records.Record()
+def test_a_record_of_other_code_is_replaced() -> None:
+    record = records.Record(product="abc", operations=2)
+    assert records.resumed(record, "abc") is record
+    assert records.resumed(record, "def") == records.Record(product="def")
 
 
 def test_a_file_that_is_no_record_is_left_alone(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

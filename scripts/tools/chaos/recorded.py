@@ -1,6 +1,6 @@
 """Stores measurements and test counts, and renders them into docs/operating/reliability.md.
 
-`docs/results/storms.jsonl` has the newest recorded storm of each kind (`./scripts/chaos --record`), `docs/results/targets-3.json` and
+`docs/results/storms.jsonl` has the newest recorded run for each number of nodes (`./scripts/chaos --record`), `docs/results/targets-3.json` and
 `docs/results/targets-5.json` what `./scripts/chaos --targets --record` measured, `docs/results/simulation-campaign.json` the simulated seeds.
 `./scripts/chaos --draw` replaces the marked blocks of the document; `tests/docs` fails when it would change them.
 """
@@ -9,19 +9,20 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 from scripts.tools.chaos import targets
+from scripts.tools.simulator import record as records
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 RESULTS = DOCS / "results"
 STORMS = RESULTS / "storms.jsonl"
+SIMULATION = RESULTS / "simulation-campaign.json"
 RELIABILITY = DOCS / "operating" / "reliability.md"
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
-HOUR_SECONDS = 3600
 SHOWN = {  # the page's name for a case of `targets`, and which of its times it shows
     "kill": ("The leader is killed", "first write"),
     "minority": ("A minority is killed, with the leader", "first write"),
@@ -32,15 +33,18 @@ SHOWN = {  # the page's name for a case of `targets`, and which of its times it 
 }
 KEPT = (
     "faults", "requests", "raw_requests", "raw_answered", "library_calls", "library_answered", "events", "webhook_deliveries",
-    "asked_per_second", "after_kill_of_leader", "after_silence_of_leader", "after_handing_over", "memory_mib",
+    "asked_per_second", "memory_mib",
 )  # fmt: skip
+Run = dict[str, Any]
 
 
-def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
-    """Store a storm, whatever its verdict, in place of the last one of its kind."""
+def keep(result: Mapping[str, Any], product: str, commit: str, path: Path = STORMS) -> None:
+    """Store a run, whatever its verdict, in place of the last one with as many nodes."""
     plan = result["plan"]
     row = {
         "date": datetime.now(UTC).date().isoformat(),
+        "commit": commit,
+        "product": product,
         "verdict": result["verdict"],
         "violations": len(result["violations"]),
         "violated": result["violations"][:10],
@@ -54,16 +58,11 @@ def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
         "archived": result["checked"].get("archived", 0),
         **{name: result[name] for name in KEPT},
     }
-    rows = [*(other for other in storms(path) if _is_hour(other) != _is_hour(row)), row]
+    rows = [*(other for other in storms(path) if other["members"] != row["members"]), row]
     path.write_text("".join(json.dumps(each) + "\n" for each in rows), encoding="utf-8")
 
 
-def _is_hour(row: Mapping[str, Any]) -> bool:
-    """Whether it is the kind that the page shows: an hour or more, with one fault at a time."""
-    return bool(row["seconds"] >= HOUR_SECONDS and not row["overlapping"])
-
-
-def storms(path: Path = STORMS) -> list[dict[str, Any]]:
+def storms(path: Path = STORMS) -> list[Run]:
     """All that were recorded, the oldest first."""
     return (
         [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()] if path.exists() else []
@@ -72,7 +71,11 @@ def storms(path: Path = STORMS) -> list[dict[str, Any]]:
 
 def draw(document: str) -> str:
     """The document with its blocks drawn anew."""
-    blocks = {"targets": _targets, "hour": _hour, "simulated": _simulated}
+    blocks: dict[str, Callable[[], str]] = {
+        "targets": _targets,
+        "chaos": lambda: chaos_table(storms()),
+        "simulated": _simulated,
+    }
     return _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]()}\n{found[4]}", document)
 
 
@@ -108,49 +111,46 @@ def _spread(row: Mapping[str, Any] | None, what: str) -> str:
     return f"{row['seen'][what]['median_ms']:.0f} / {row['seen'][what]['max_ms']:.0f}" if row else ""
 
 
-def _hour() -> str:
-    hours = [row for row in storms() if _is_hour(row)]
-    if not hours:
+def chaos_table(runs: Sequence[Run]) -> str:
+    """A column for each run, and below it the violations, if any."""
+    if not runs:
         return "Not recorded yet."
-    row = hours[-1]
+    runs = sorted(runs, key=lambda run: run["members"])
+    columns = [_chaos_column(run) for run in runs]
     lines = [
-        f"{row['date']}, seed {row['seed']}: {row['members']} members, {row['seconds'] / 60:g} minutes at {row['asked_per_second']:.0f} operations "
-        f"per second, {sum(row['faults'].values())} faults of {len(row['faults'])} kinds.",
-        "",
-        "| Measure | Result |",
-        "|---|---|",
-        f"| Violations | {': '.join([str(row['violations']), *row.get('violated', ())])} |",
-        f"| HTTP requests to running members that were answered | {row['raw_answered']:.4%} of {row['raw_requests']:,} |",
-        f"| Calls of the Python client that were answered | {row['library_answered']:.4%} of {row['library_calls']:,} |",
+        f"| | {' | '.join(str(run['members']) + ' nodes' for run in runs)} |",
+        "|---|" + "---|" * len(runs),
+        *(f"| {title} | {' | '.join(column[title] for column in columns)} |" for title in columns[0]),
     ]
-    if row.get("settle_seconds"):
-        held = ", ".join(str(at_end) for _, at_end, _ in row["memory_mib"].values())
-        lines.append(f"| Memory at the end, with {row['archived']:,} bookings archived | {held} MiB |")
-    for key, what in (
-        ("after_kill_of_leader", "the leader was killed"),
-        ("after_silence_of_leader", "the leader fell silent"),
-        ("after_handing_over", "a leadership transfer"),
-    ):
-        if row[key]["count"]:
-            figures = f"{row[key]['median_ms']:.0f} / {row[key]['max_ms']:.0f} ms"
-            lines.append(f"| First write after {what}, median / slowest | {figures} |")
-    return "\n".join(lines)
+    violations = [f"- With {run['members']} nodes: {text}" for run in runs for text in run["violated"]]
+    return "\n".join([*lines, "", *violations] if violations else lines)
+
+
+def _chaos_column(run: Run) -> dict[str, str]:
+    memory = max(at_end for _, at_end, _ in run["memory_mib"].values())
+    return {
+        "Date, commit, seed": f"{run['date']}, {run['commit']}, {run['seed']}",
+        "Minutes": f"{run['seconds'] / 60:g}",
+        "Operations per second": f"{run['asked_per_second']:.0f}",
+        "Faults": f"{sum(run['faults'].values())} of {len(run['faults'])} kinds, "
+        + ("overlapping" if run["overlapping"] else "one at a time"),
+        "**Violations**": f"**{run['violations']}**",
+        "HTTP requests to running nodes that were answered": f"{run['raw_answered']:.4%} of {run['raw_requests']:,}",
+        "Calls of the Python client that were answered": f"{run['library_answered']:.4%} of {run['library_calls']:,}",
+        "Most memory of a node at the end": f"{memory} MiB, with {run['archived']:,} bookings archived",
+    }
 
 
 def _simulated() -> str:
-    record = json.loads((RESULTS / "simulation-campaign.json").read_text(encoding="utf-8"))
-    seeds = sum(last - first + 1 for each in record["seeds"] for first, last in each["ranges"])
-    commits = list(dict.fromkeys(each.removesuffix("-dirty") for each in record["versions"]))
-    code = f"commit {commits[0]}" if len(commits) == 1 else f"{len(commits)} earlier commits"
+    record = records.load(SIMULATION)
+    commit = list(record.versions)[-1].removesuffix("-dirty")
+    struck = len(record.failpoints)
     return (
-        f"{seeds:,} seeds on {code}: {record['simulated_hours']:.1f} simulated hours, {sum(record['faults'].values()):,} faults of "
-        f"{len(record['faults'])} kinds, {record['operations']:,} operations and {record['reads']:,} reads checked, "
-        f"{_count([each for each in record['violations'] if not each['mended']])} open violations."
+        f"{record.count:,} seeds on commit {commit}: {record.simulated_hours:.1f} simulated hours, "
+        f"{sum(record.faults.values()):,} faults of {len(record.faults)} kinds, "
+        f"{struck} of {struck + len(record.failpoints_never_struck)} failpoints struck, "
+        f"{record.operations:,} operations and {record.reads:,} reads checked, **{len(record.violations)} violations**."
     )
-
-
-def _count(value: int | Sequence[object] | Mapping[str, object]) -> int:
-    return value if isinstance(value, int) else len(value)
 
 
 def redraw() -> bool:

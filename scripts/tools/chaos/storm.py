@@ -28,6 +28,7 @@ from typing import Any, NamedTuple
 
 import aiohttp
 
+from scripts.tools import product
 from scripts.tools.chaos import checker, recorded, records, scaled, targets
 from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import LibraryPerson, RawPerson
@@ -43,6 +44,7 @@ from scripts.tools.chaos.rooms import meeting
 from scripts.tools.chaos.wires import Network, on_wires
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 from scripts.tools.ports import free_ports
+from scripts.tools.simulator.record import code_version
 
 NETWORKS = ("proxies", "namespaces")
 WATCH_SECONDS = 0.1
@@ -423,6 +425,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         return 0
     if given.check is not None:
         return _recheck(given.check)
+    if given.record and given.faults:
+        print("scripts/chaos: a recorded run has all faults: leave out --faults", file=sys.stderr)
+        return 2
     try:
         chosen = named(given.faults)
     except ValueError as error:
@@ -448,6 +453,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         f"seed {seed}: {plan.members} members, {given.minutes:g} minutes, network of {plan.network}, faults {', '.join(chosen)}",
         flush=True,
     )
+    code, commit = product.digest(), code_version()
     keep_mounts_to_ourselves()
     with tempfile.TemporaryDirectory(prefix="deskraft-chaos-") as folder:
         outcome = asyncio.run(run(plan, Path(folder)))
@@ -464,7 +470,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         json.dumps(result, indent=1, ensure_ascii=False) + "\n", encoding="utf-8"
     )
     if given.record:
-        recorded.keep(result)
+        # Nodes that were restarted after an edit ran other code: such a run counts for no release.
+        recorded.keep(result, code if code == product.digest() else "", commit)
     write_report(given.report, outcome, line(outcome))
     for violation in outcome.verdict.violations[:5]:
         print(violation)

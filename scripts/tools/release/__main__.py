@@ -19,7 +19,7 @@ from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.statemachine import released
 from deskraft.statemachine.versions import MIN_VERSION, VERSION
 from scripts.tools.cluster.cluster import ROOT
-from scripts.tools.release import artifacts, checksums, kept, making, used_cluster, wheel
+from scripts.tools.release import artifacts, checksums, evidence, kept, making, used_cluster, wheel
 from scripts.tools.release.surface import recording, session
 
 VERSION_TEXT = re.compile(r"\d+\.\d+\.\d+")
@@ -78,7 +78,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         prog="./scripts/release",
         description="Release the working tree: freeze the rules version, build the wheel, and record the fixtures in tests/fixtures that later "
         "releases are tested against. Nothing is committed, tagged or published; the remaining steps are printed. "
-        "It may be repeated until the tag is set.",
+        "It may be repeated until the tag is set. It refuses unless docs/results has a simulation and chaos runs that passed on this code.",
     )
     parser.add_argument(
         "version", nargs="?", default="",
@@ -93,15 +93,23 @@ def main(argv: Sequence[str] | None = None) -> int:
         help="with --artifacts: the secret key of minisign (default: ~/.minisign/minisign.key)",
     )  # fmt: skip
     parser.add_argument("--no-audit", action="store_true", help="with --artifacts: leave out pip-audit")
+    parser.add_argument(
+        "--audit", action="store_true", help="only check the pinned dependencies for known vulnerabilities"
+    )
     given = parser.parse_args(argv)
     version = given.version
+    if given.audit:
+        return _audit()
     if given.artifacts:
         if version:
             parser.error("--artifacts takes no version: make the release first")
         return _artifacts(given.artifacts, given.key, audited=not given.no_audit)
+    if version and not VERSION_TEXT.fullmatch(version):
+        parser.error(f"{version} is no version such as 1.2.3")
+    if problems := list(evidence.problems()):
+        listed = "".join(f"\n  {problem}" for problem in problems)
+        return _refuse(f"record these runs again, as docs/operating/reliability.md shows:{listed}")
     if version:
-        if not VERSION_TEXT.fullmatch(version):
-            parser.error(f"{version} is no version such as 1.2.3")
         if _is_tagged(version):
             return _refuse(f"v{version} is released already")
         write_version(version, datetime.now(UTC).date().isoformat())
@@ -157,6 +165,18 @@ def _artifacts(folder: Path, key: Path, *, audited: bool) -> int:
     except artifacts.ArtifactError as error:
         return _refuse(str(error))
     print(f"{folder}: {', '.join(sorted(os.listdir(folder)))}{'' if audited else '; NOT audited'}")
+    return 0
+
+
+def _audit() -> int:
+    folder = ROOT / "build" / "audit"
+    folder.mkdir(parents=True, exist_ok=True)
+    try:
+        for requirements in sorted(artifacts.PINNED.parent.glob("*.txt")):
+            print(requirements.relative_to(ROOT), flush=True)
+            artifacts.audit(requirements, folder / f"{requirements.stem}.json")
+    except artifacts.ArtifactError as error:
+        return _refuse(str(error))
     return 0
 
 

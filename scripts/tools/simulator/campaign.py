@@ -21,6 +21,7 @@ from itertools import count, islice
 from multiprocessing.pool import Pool
 from pathlib import Path
 
+from scripts.tools import product
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.minimise import Minimiser
 from scripts.tools.simulator.nemesis.plan import make_plan
@@ -66,7 +67,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         "--record",
         type=Path,
         metavar="FILE",
-        help="record the results in this JSON file; those of another commit are replaced",
+        help="record the results in this JSON file; they replace those from before a change to the product",
     )
     parser.add_argument(
         "--report",
@@ -265,7 +266,7 @@ def main(argv: list[str] | None = None) -> int:
     """Run the seeds; 0 when nothing was violated, 1 otherwise."""
     arguments = _arguments(argv)
     try:
-        record = records.resumed(records.load(arguments.record), records.code_version())
+        record = records.resumed(records.load(arguments.record), product.digest())
     except (OSError, ValueError) as error:
         print(f"simulate: {error}", file=sys.stderr)
         return 2

@@ -1,4 +1,4 @@
-"""What a campaign has found so far, in a JSON file that holds the runs of one commit.
+"""What a campaign has found so far, in a JSON file that holds the runs of one state of the product.
 
 Seeds are kept as ranges, so the file stays small. A seed that has been recorded is not run again, so a campaign can be stopped at any moment
 and taken up by the same command.
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import subprocess
-import sys
 from collections import Counter
 from pathlib import Path
 
@@ -22,14 +21,13 @@ FORMAT = 2
 
 
 class Violation(msgspec.Struct):
-    """One broken promise, and how to see it again. `mended` is written by people: with which version the seed is clean, and why."""
+    """One broken promise, and how to see it again."""
 
     seed: int
     members: int
     what: str
     version: str
     command: str
-    mended: str = ""
 
 
 class Seeds(msgspec.Struct):
@@ -44,6 +42,7 @@ class Record(msgspec.Struct):
     """The file."""
 
     format: int = FORMAT
+    product: str = ""  # `product.digest` of the code that ran
     seeds: list[Seeds] = []
     simulated_hours: float = 0.0
     cpu_hours: float = 0.0
@@ -122,10 +121,9 @@ def load(path: Path | None) -> Record:
     return record
 
 
-def resumed(record: Record, version: str) -> Record:
-    """The record if it is of this commit, or else a new one. Saving a tracked record makes the tree dirty, so that mark is ignored."""
-    commits = {each.removesuffix("-dirty") for each in (version, *record.versions)}
-    return record if len(commits) == 1 else Record()
+def resumed(record: Record, product: str) -> Record:
+    """The record if it is of this product digest, or else a new one."""
+    return record if record.product == product else Record(product=product)
 
 
 def save(path: Path | None, record: Record) -> None:
@@ -141,27 +139,6 @@ def save(path: Path | None, record: Record) -> None:
     )
     part.write_text(json.dumps(built, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
     part.replace(path)
-
-
-def table(record: Record) -> str:
-    """The record for `docs/internals/testing.md`: `python -m scripts.tools.simulator.record FILE`."""
-    lines = [
-        f"{record.count:,} seeds, {record.simulated_hours:,.2f} simulated hours in {record.cpu_hours:,.2f} processor hours "
-        f"({record.hours_per_cpu_hour:g} per processor hour), {record.operations:,} operations and {record.reads:,} reads judged, "
-        f"{sum(record.faults.values()):,} faults, {sum(record.failpoints.values()):,} deaths and refusals at failpoints "
-        f"({failpoints_struck(record)}), **{sum(not each.mended for each in record.violations)} open violations**.",
-        "",
-        *(
-            f"Mended: seed {each.seed}, {each.what} ({each.mended})."
-            for each in record.violations
-            if each.mended
-        ),
-        *(f"Never struck: `{name}`." for name in never_struck(record.failpoints)),
-        "| Fault | Times |",
-        "|---|---|",
-        *(f"| `{kind}` | {times:,} |" for kind, times in record.faults.items()),
-    ]
-    return "\n".join(lines)
 
 
 def failpoints_struck(record: Record) -> str:
@@ -184,7 +161,3 @@ def code_version() -> str:
     except (OSError, subprocess.CalledProcessError):
         return "unknown"
     return described.stdout.strip()
-
-
-if __name__ == "__main__":
-    print(table(load(Path(sys.argv[1]))))

@@ -1,0 +1,42 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    runs-on: ubuntu-latest
+    timeout-minutes: 330
+    container:
+      image: python:3.11-trixie
+      # The disk faults mount file systems, and the operator's drill makes network namespaces.
+      options: --shm-size=1g --init --privileged
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # This also installs the programs that the tests drive.
+      - run: ./scripts/test
+      - run: ./scripts/nightly --hours 3
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: nightly-reports
+          path: build/nightly
+
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: ./scripts/release --audit
+      - run: npm audit
+        if: ${{ !cancelled() }}
