@@ -62,14 +62,14 @@ class Client(
     Membership,
     Events,
 ):
-    """A person's (or nobody's) view of the cluster. See the module for an example.
+    """A client of the cluster, anonymous until it logs in. `servers` are the URLs of one or more nodes, as a list or separated by
+    commas; the other nodes are discovered. Close it, or use it as a context manager.
 
-    `token` is an access token (`people.make_token`), for a program that acts for somebody.
-    `session` continues an earlier log-in; `on_session` is called with every new one, and with None when it ends,
-    so that it can be stored. `devices` are the device tokens of earlier log-ins, by login (`Session.device_token`): with them a log-in
-    is not delayed by other people's wrong guesses. `deadline_seconds` bounds every call, all its attempts together.
-    `ask_code` returns the code of a second factor when a log-in or a step-up needs one; it is called on the event loop. Without it those calls
-    raise Refused: see `finish_login` and `step_up`.
+    `token` is an access token (`people.make_token`), to use instead of logging in. `session` continues an earlier log-in; `on_session`
+    is called with every new session, and with None when it ends, so that it can be stored. `devices` are the device tokens of earlier
+    log-ins, by login (`Session.device_token`): with them a log-in is not delayed by other people's wrong guesses. `deadline_seconds`
+    limits each call, including all its retries. `ask_code` returns the code of a second factor when a log-in or a step-up needs one; it
+    is called on the event loop. Without it those calls raise Refused: see `finish_login` and `step_up`.
     """
 
     async def register(
@@ -81,8 +81,9 @@ class Client(
         display_name: str = "",
         key: str | None = None,
     ) -> User:
-        """Make a user; `invitation` is the code of one. Raises Refused: "login-taken", what is wrong with login or password, or who may
-        not: "registration-closed", "invitation-needed", "invitation-ended", "too-many-registrations". A proof of work is solved when asked for.
+        """Create an account; `invitation` is an invitation's code. Raises Refused: "login-taken", "invalid-login", "weak-password",
+        "registration-closed", "invitation-needed", "invitation-ended", "too-many-registrations". A required proof of work is solved
+        automatically.
         """
         body = {"login": login, "password": password}
         if invitation:
@@ -98,14 +99,18 @@ class Client(
         return await self._read("/api/v1/auth/options", AuthOptions)
 
     async def ask_for_invitation(self, address: str, language: str = "en", *, key: str | None = None) -> None:
-        """Have an invitation mailed, where people register with an address. Raises Refused: "address-not-welcome", "invitation-needed"."""
+        """Request an invitation by email, where registration requires a confirmed address. Raises Refused: "address-not-welcome",
+        "invitation-needed".
+        """
         body = {"address": address, "language": language}
         await proven(
             lambda it: self._done("/api/v1/auth/invitation", it, key or self.make_key(), signed=False), body
         )
 
     async def check_invitation(self, code: str) -> InvitedAccountView:
-        """The account that a personal invitation opens; its `login` is None for one to register with. Raises Refused: "invitation-ended"."""
+        """The account that a personal invitation opens; `login` is None for an invitation to register. Raises Refused:
+        "invitation-ended".
+        """
         return await self._write(
             "/api/v1/auth/invitation/check", {"code": code}, InvitedAccountView, key=None, signed=False
         )
@@ -120,7 +125,9 @@ class Client(
         await self._done("/api/v1/auth/reset", {"login": login}, key or self.make_key(), signed=False)
 
     async def reset_password(self, code: str, new: str, *, key: str | None = None) -> None:
-        """Choose another password by the code from that mail; all sessions end. Raises Refused: "reset-ended", "weak-password"."""
+        """Set a new password with the code that `forgot_password` mailed; all sessions end. Raises Refused: "reset-ended",
+        "weak-password".
+        """
         body = {"code": code, "new_password": new}
         await self._done("/api/v1/auth/reset/confirm", body, key or self.make_key(), signed=False)
 
@@ -156,7 +163,7 @@ class Client(
 
     @property
     def people(self) -> People:
-        """One's own account beyond logging in, and, for administrators, other people's."""
+        """The caller's account and settings; for administrators, also users, invitations and the audit log."""
         return People(self)
 
     @property
@@ -181,7 +188,7 @@ class Client(
 
     @property
     def webhooks(self) -> Webhooks:
-        """Event sinks, for administrators."""
+        """Webhooks and chat messages, for administrators."""
         return Webhooks(self)
 
     @property
@@ -191,5 +198,5 @@ class Client(
 
     @property
     def premises(self) -> Premises:
-        """The administrators' calls that shape spaces and seats."""
+        """Creating and changing spaces and seats, for administrators."""
         return Premises(self)

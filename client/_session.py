@@ -111,17 +111,17 @@ class BaseClient:
 
     @property
     def session(self) -> Session | None:
-        """The log-in, or None."""
+        """The current session, or None."""
         return self._session
 
     @property
     def min_index(self) -> int:
-        """The highest log index that an answer has reflected."""
+        """The highest log index that a response has reflected."""
         return self._min_index
 
     @property
     def last_receipt(self) -> tuple[int, str]:
-        """Index and digest of the last answer: proof of what the cluster had done by then. "" when the node did not say."""
+        """The log index and digest of the last response, which `receipt` can confirm. The digest is "" if the node sent none."""
         return self._last_receipt
 
     def member_urls(self, cluster: Cluster) -> dict[str, str]:
@@ -298,7 +298,7 @@ class BaseClient:
     # --- the session -----------------------------------------------------------------------------------
 
     async def step_up(self, code: str) -> None:
-        """Show a code of an authenticator app or a recovery code, after the refusal "step-up-needed". Raises Refused: "wrong-factor"."""
+        """Present an authenticator app's code or a recovery code, after the refusal "step-up-needed". Raises Refused: "wrong-factor"."""
         await self.send_no_content("POST", "/api/v1/auth/step-up", {"code": code}, key=new_key())
         self._step_ups += 1
 

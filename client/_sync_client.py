@@ -37,7 +37,7 @@ T = TypeVar("T")
 
 
 class Client(Blocking):
-    """See `_async_client.Client` for what each call does; close it, or use it as a context manager."""
+    """The blocking client, with the arguments and methods of `AsyncClient`. Close it, or use it as a context manager."""
 
     def __init__(
         self,
@@ -96,22 +96,22 @@ class Client(Blocking):
 
     @property
     def session(self) -> Session | None:
-        """The log-in, or None."""
+        """The current session, or None."""
         return self._client.session
 
     @property
     def min_index(self) -> int:
-        """The highest log index that an answer has reflected."""
+        """The highest log index that a response has reflected."""
         return self._client.min_index
 
     @property
     def last_receipt(self) -> tuple[int, str]:
-        """Index and digest of the last answer."""
+        """The log index and digest of the last response."""
         return self._client.last_receipt
 
     @property
     def people(self) -> BlockingPeople:
-        """One's own account beyond logging in, and, for administrators, other people's."""
+        """The caller's account and settings; for administrators, also users, invitations and the audit log."""
         return BlockingPeople(self._client.people, self._run)
 
     @property
@@ -136,7 +136,7 @@ class Client(Blocking):
 
     @property
     def webhooks(self) -> BlockingWebhooks:
-        """Event sinks, for administrators."""
+        """Webhooks and chat messages, for administrators."""
         return BlockingWebhooks(self._client.webhooks, self._run)
 
     @property
@@ -146,7 +146,7 @@ class Client(Blocking):
 
     @property
     def premises(self) -> BlockingPremises:
-        """The administrators' calls that shape spaces and seats."""
+        """Creating and changing spaces and seats, for administrators."""
         return BlockingPremises(self._client.premises, self._run)
 
     register = call(_async_client.Client.register)

@@ -61,12 +61,12 @@ class People:
         self._client = client
 
     async def change_password(self, old: str, new: str, *, key: str | None = None) -> None:
-        """Another password; the other sessions end. Raises Refused: "wrong-password", "weak-password"."""
+        """Change the caller's password; their other sessions end. Raises Refused: "wrong-password", "weak-password"."""
         body = {"old_password": old, "new_password": new}
         await self._client.send_no_content("POST", f"{_ME}/password", body, key=key)
 
     async def log_out_everywhere(self) -> None:
-        """End all sessions, this one too."""
+        """End all the caller's sessions, including this one."""
         await self._client.send_no_content("POST", "/api/v1/auth/logout-everywhere", None)
         self._client.forget_session()
 
@@ -75,7 +75,7 @@ class People:
         return (await self._client.send("GET", f"{_ME}/sessions", None, accounts.SessionsView)).items
 
     async def end_session(self, session_id: str) -> None:
-        """End one of one's own sessions. Raises Refused: "session-not-found"."""
+        """End one of the caller's sessions. Raises Refused: "session-not-found"."""
         await self._client.send_no_content("DELETE", f"{_ME}/sessions/{quote(session_id, safe='')}", None)
 
     async def notifications(self) -> Notifications:
@@ -105,12 +105,12 @@ class People:
         return await self._client.send("PUT", f"{_ME}/notifications", body, Notifications, key=key)
 
     async def confirm_address(self, code: str, *, key: str | None = None) -> Notifications:
-        """Show the code. Raises Refused: "wrong-code", "address-changed", "not-found"."""
+        """Confirm the caller's email address with the mailed code. Raises Refused: "wrong-code", "address-changed", "not-found"."""
         path = f"{_ME}/notifications/confirm"
         return await self._client.send("POST", path, {"code": code}, Notifications, key=key)
 
     async def tokens(self) -> list[AccessToken]:
-        """The access tokens of one's programs, oldest first."""
+        """The caller's access tokens, oldest first."""
         return (await self._client.send("GET", f"{_ME}/tokens", None, accounts.AccessTokensView)).items
 
     async def make_token(
@@ -122,9 +122,9 @@ class People:
         space_ids: Sequence[str] = (),
         key: str | None = None,
     ) -> NewAccessToken:
-        """Let a program act for one, as far as the scopes go: `Client(servers, token=…)`. It is shown this once.
+        """Create an access token with these scopes, for `Client(servers, token=…)`. It is returned only once.
 
-        With `space_ids` it is for those spaces only. Raises Refused: "too-many-tokens", "unknown-space".
+        `space_ids` restricts it to those spaces. Raises Refused: "too-many-tokens", "unknown-space".
         """
         body = {
             "name": name,
@@ -141,7 +141,7 @@ class People:
         )
 
     async def favourites(self) -> list[Favourite]:
-        """The seats that one likes, the dearest first."""
+        """The caller's favourite seats, in order of preference."""
         return (await self._client.send("GET", f"{_ME}/favourites", None, bookings.FavouritesView)).items
 
     async def set_favourites(self, seats: Sequence[tuple[str, str]], *, key: str | None = None) -> None:
@@ -150,7 +150,7 @@ class People:
         await self._client.send_no_content("PUT", f"{_ME}/favourites", body, key=key)
 
     async def deputies(self) -> Deputies:
-        """The user's delegations, in both directions."""
+        """The caller's deputies, and the users whose deputy the caller is."""
         return await self._client.send("GET", f"{_ME}/deputies", None, Deputies)
 
     async def set_deputies(self, logins: Sequence[str], *, key: str | None = None) -> None:
@@ -177,7 +177,7 @@ class People:
         await self._client.send_no_content("PUT", f"{_ME}/directory", {"listed": listed}, key=key)
 
     async def visibility(self) -> str:
-        """The visibility of the user's seat to others than staff: "nobody", "groups" or "everybody"."""
+        """Who, besides staff, sees where the caller sits: "nobody", "groups" or "everybody"."""
         return (await self._client.send("GET", f"{_ME}/visibility", None, bookings.VisibilityView)).shown_to
 
     async def set_visibility(self, shown_to: str, *, key: str | None = None) -> None:
@@ -206,7 +206,7 @@ class People:
         return msgspec.structs.replace(whole, bookings=bookings, series=series, next=None)
 
     async def erase(self, password: str, *, key: str | None = None) -> None:
-        """Erase one's own account. It cannot be undone. Raises Refused: "wrong-password", "last-administrator"."""
+        """Erase the caller's account. It cannot be undone. Raises Refused: "wrong-password", "last-administrator"."""
         await self._client.send_no_content("DELETE", _ME, {"password": password}, key=key)
         self._client.forget_session()
 
@@ -248,11 +248,11 @@ class People:
         return who
 
     async def block(self, user_id: str) -> None:
-        """Keep a user out, from now on and everywhere."""
+        """Block a user: their sessions and access tokens end, and they cannot log in."""
         await self._act(user_id, "block")
 
     async def unblock(self, user_id: str) -> None:
-        """Let a user in again."""
+        """Unblock a user."""
         await self._act(user_id, "unblock")
 
     async def end_sessions(self, user_id: str) -> None:
@@ -260,7 +260,9 @@ class People:
         await self._act(user_id, "end-sessions")
 
     async def end_all_sessions(self, *, tokens: bool = False, key: str | None = None) -> None:
-        """End every session but this one; with `tokens`, all access tokens and links for a new password too."""
+        """End all users' sessions except this one; for administrators. With `tokens`, all access tokens and password reset links end
+        too.
+        """
         await self._client.send_no_content("POST", "/api/v1/admin/end-sessions", {"tokens": tokens}, key=key)
 
     async def delete(self, user_id: str, *, key: str | None = None) -> None:
@@ -272,7 +274,7 @@ class People:
         await self._act(user_id, "promote")
 
     async def demote(self, user_id: str) -> None:
-        """Make an administrator a user."""
+        """Remove a user's administrator role."""
         await self._act(user_id, "demote")
 
     async def set_staff(self, user_id: str, space_ids: Sequence[str], *, key: str | None = None) -> None:
@@ -288,9 +290,9 @@ class People:
         key: str | None = None,
         on_warning: Callable[[PolicyWarning], object] | None = None,
     ) -> None:
-        """Give a user these limits of their own, and no others; `OwnLimits()`: those that others have.
+        """Replace a user's own limits; `OwnLimits()` removes them all.
 
-        `on_warning` hears, for example, where the user books without passes. Raises Refused: "unknown-space".
+        `on_warning` is called with each warning, such as that the user now books without passes. Raises Refused: "unknown-space".
         """
         path = f"{_USERS}/{quote(user_id, safe='')}/limits"
         policies = [
@@ -301,14 +303,14 @@ class People:
         )
 
     async def reset_password(self, user_id: str, *, key: str | None = None) -> str:
-        """The one-time password that the user has now."""
+        """Reset a user's password, and return their one-time password; for administrators."""
         path = f"{_USERS}/{quote(user_id, safe='')}/reset-password"
         return (
             await self._client.send("POST", path, {}, accounts.OneTimePasswordView, key=key)
         ).one_time_password
 
     async def invitations(self) -> list[Invitation]:
-        """The invitations that work, oldest first."""
+        """The valid invitations, oldest first."""
         return (await self._client.send("GET", _INVITATIONS, None, accounts.InvitationsView)).items
 
     async def invite(
@@ -385,7 +387,7 @@ class People:
         return await self._client.send("GET", _AUDIT, None, AuditPage, query=query)
 
     async def export_audit(self, *, after: int = 0) -> AsyncIterator[AuditRecord]:
-        """The whole retained audit log, oldest first; `after` is the number of the last record that one has."""
+        """The whole retained audit log, oldest first; `after` is the number of the last record already exported."""
         while lines := await self._client.fetch(f"{_AUDIT}/export", {"after": str(after)}):
             try:
                 records = _records.decode_lines(lines)

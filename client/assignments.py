@@ -41,7 +41,7 @@ class Assignments:
         reason: str = "",
         key: str | None = None,
     ) -> Assignment:
-        """Give a person a fixed desk, as staff. `weekdays` are "mon" to "sun"; none: all.
+        """Give a person a fixed desk, as staff. `weekdays` are "mon" to "sun", by default all.
 
         Raises Refused: "seat-assigned"; "affected-changed", with the bookings in the way in `problem.affected`, until `agreed` has its token.
         """
@@ -52,12 +52,12 @@ class Assignments:
         return await self._client.send("POST", _path(space_id), body, Assignment, key=key)
 
     async def of_space(self, space_id: str, *, past: bool = False) -> list[Assignment]:
-        """All of a space for its staff, else the caller's own. `past`: the ended ones instead."""
+        """The fixed desks of a space: all for its staff, and otherwise the caller's own. `past` lists the ended ones instead."""
         path = _path(space_id) + ("?when=past" if past else "")
         return (await self._client.send("GET", path, None, AssignmentsView)).items
 
     async def mine(self, *, user_id: str | None = None, past: bool = False) -> list[Assignment]:
-        """The caller's in all spaces, or those of somebody whom the caller acts for. `past`: the ended ones instead."""
+        """The fixed desks of the caller, or of a user whom the caller acts for, in all spaces. `past` lists the ended ones instead."""
         query = urlencode(
             {"when": "past" if past else "upcoming"} | ({"user_id": user_id} if user_id else {})
         )
@@ -87,7 +87,7 @@ class Assignments:
         *,
         key: str | None = None,
     ) -> Assignment:
-        """Give days away: to the waitlist, then to anybody."""
+        """Release days of a fixed desk: the waitlist gets them first, and then any user can book them."""
         path = _path(space_id, assignment_id, "release")
         return await self._client.send("POST", path, {"first": first, "last": last}, Assignment, key=key)
 
@@ -100,7 +100,7 @@ class Assignments:
         *,
         key: str | None = None,
     ) -> Assignment:
-        """Take days back: all of them, or none. Raises Refused: "day-booked"."""
+        """Take released days back, all or none. Raises Refused: "day-booked"."""
         path = _path(space_id, assignment_id, "reclaim")
         return await self._client.send("POST", path, {"first": first, "last": last}, Assignment, key=key)
 

@@ -50,10 +50,10 @@ class Bookings(BaseClient):
         here: bool = False,
         key: str | None = None,
     ) -> Booking:
-        """Take a seat from an instant (with its offset) for some slots. Raises Refused with alternatives.
+        """Book a seat for `slots` consecutive slots from `starts_at`. Raises Refused; "seat-taken" comes with `alternatives`.
 
-        Staff and administrators may name another person, by `user_id`, or a `guest` by name. `here`: one is at the seat, so the slot
-        may have begun, and one is checked in. Nobody else sees the `subject` of one's own booking.
+        Staff and administrators can book for another user with `user_id`, or for a `guest` by name. `here` allows the running slot and
+        checks the user in. Staff can read the `note`, but not the `subject`.
         """
         if starts_at.tzinfo is None:
             raise ValueError("starts_at needs a time zone; for a local time use book_local")
@@ -77,10 +77,10 @@ class Bookings(BaseClient):
         here: bool = False,
         key: str | None = None,
     ) -> Booking:
-        """Take a seat by the space's own date and time, "2026-12-01" and "10:00"; for others as `book` does. Instead of a time there may be a
-        `part` of the day as the space calls it, or "day" for all of it.
+        """Like `book`, with the space's local date and time, such as "2026-12-01" and "10:00". Instead of `clock`, `part` can name one
+        of the space's parts of the day, or "day" for the whole day.
 
-        `space` may be left out when only one has that seat. Raises Refused with alternatives.
+        `space` may be omitted when only one space has that seat.
         """
         body: dict[str, Any] = {"seat": seat, "date": date}
         body |= {"time": clock, "slots": slots} if part is None else {"part": part}
@@ -90,7 +90,7 @@ class Bookings(BaseClient):
         return await self._write("/book", body, Booking, key=key, signed=True)
 
     async def basket(self, wishes: Sequence[Wish], *, key: str | None = None) -> list[Booking]:
-        """Book several places atomically. Raises Refused, whose `problem.items` has the result for each."""
+        """Book several seats or times atomically. Raises Refused, whose `problem.items` has the result for each."""
         body = {"items": wishes}
         return (await self._write("/api/v1/bookings/basket", body, Basket, key=key, signed=True)).items
 
@@ -118,14 +118,14 @@ class Bookings(BaseClient):
         return await self._write(f"{_booking_path(booking_id)}/end", {}, Booking, key=key, signed=True)
 
     async def cancel(self, booking_id: str, *, reason: str = "", key: str | None = None) -> Booking:
-        """Give a booking back. The same answer when it is cancelled already."""
+        """Cancel a booking. Cancelling it again returns the same result."""
         body = {"reason": reason} if reason else {}
         return await self._write(f"{_booking_path(booking_id)}/cancel", body, Booking, key=key, signed=True)
 
     async def write_note(
         self, booking_id: str, note: str | None = None, *, subject: str | None = None, key: str | None = None
     ) -> Booking:
-        """Write on a booking, instead of what is there. Its user and staff of the space see the `note`, and its user alone the `subject`.
+        """Replace a booking's `note`, which staff can read, or its `subject`, which only the owner and attendees can.
 
         Raises Refused: "booking-not-found", "booking-cancelled"; "not-yet" while the cluster is being upgraded.
         """
@@ -134,23 +134,23 @@ class Bookings(BaseClient):
         return await self._write(f"{_booking_path(booking_id)}/note", body, Booking, key=key, signed=True)
 
     async def approve(self, booking_id: str, *, key: str | None = None) -> Booking:
-        """Approve a booking that waits for it; for staff and administrators. Raises Refused: "not-requested", "forbidden"."""
+        """Approve a requested booking; for staff and administrators. Raises Refused: "not-requested", "forbidden"."""
         return await self._write(f"{_booking_path(booking_id)}/approve", {}, Booking, key=key, signed=True)
 
     async def decline(self, booking_id: str, *, reason: str = "", key: str | None = None) -> Booking:
-        """Decline it, so that the seat is free again. Raises the same."""
+        """Decline a requested booking, which frees the seat; for staff. Raises Refused as `approve` does."""
         body = {"reason": reason} if reason else {}
         return await self._write(f"{_booking_path(booking_id)}/decline", body, Booking, key=key, signed=True)
 
     async def approve_series(self, series_id: str, *, key: str | None = None) -> list[Booking]:
-        """Approve all bookings of a series that wait for it, and return them; for staff. Raises Refused: "forbidden", "series-not-found"."""
+        """Approve all requested bookings of a series, and return them; for staff. Raises Refused: "forbidden", "series-not-found"."""
         path = f"/api/v1/series/{quote(series_id, safe='')}/approve"
         return (await self._write(path, {}, SeriesAnswered, key=key, signed=True)).items
 
     async def decline_series(
         self, series_id: str, *, reason: str = "", key: str | None = None
     ) -> list[Booking]:
-        """Decline them. Raises the same."""
+        """Decline all requested bookings of a series, and return them; for staff. Raises Refused as `approve_series` does."""
         path, body = (
             f"/api/v1/series/{quote(series_id, safe='')}/decline",
             {"reason": reason} if reason else {},
@@ -166,9 +166,10 @@ class Bookings(BaseClient):
         user_id: str | None = None,
         key: str | None = None,
     ) -> Planned:
-        """Take a place again and again by a rule such as "FREQ=WEEKLY;COUNT=10": all days or none, or what is free.
+        """Book a series by a recurrence rule such as "FREQ=WEEKLY;COUNT=10": all dates or none, or with `whole=False` those that are
+        free.
 
-        `user_id`, here and for waitlists and lists: of another person, for their deputies and for staff.
+        Deputies and staff can pass another person's `user_id`.
         """
         body = {**msgspec.to_builtins(wish), "rrule": rrule, "mode": "all" if whole else "free"}
         if user_id is not None:
@@ -176,7 +177,7 @@ class Bookings(BaseClient):
         return await self._write("/api/v1/series", body, Planned, key=key, signed=True)
 
     async def series(self, series_id: str) -> Series:
-        """A series of one's own. Raises Refused with status 404."""
+        """A series with its bookings. Raises Refused with status 404."""
         return await self._read(f"/api/v1/series/{quote(series_id, safe='')}", Series, signed=True)
 
     async def series_page(
@@ -187,7 +188,7 @@ class Bookings(BaseClient):
         cursor: str | None = None,
         user_id: str | None = None,
     ) -> SeriesPage:
-        """One page of one's series, newest first; `when` is "upcoming" or "past"."""
+        """One page of the caller's series, newest first; `when` is "upcoming" or "past"."""
         query = {"when": when, "limit": limit, "cursor": cursor, "user_id": user_id}
         return await self._read("/api/v1/series", SeriesPage, query, signed=True)
 
@@ -222,7 +223,7 @@ class Bookings(BaseClient):
     async def cancel_days(
         self, first: str, last: str | None = None, *, reason: str = "", key: str | None = None
     ) -> GivenUp:
-        """Give up all that one has from one local day through another, and leave the lines of those days."""
+        """Cancel the caller's bookings and waitlist entries from the local date `first` to `last`, inclusive."""
         given = {"first": first, "last": last, "reason": reason}
         body = {name: value for name, value in given.items() if value}
         return await self._write("/api/v1/bookings/cancel-days", body, GivenUp, key=key, signed=True)
@@ -241,8 +242,8 @@ class Bookings(BaseClient):
         user_id: str | None = None,
         key: str | None = None,
     ) -> Waiting:
-        """Wait for a place, of any seat without `seat_id`, or any with all `attributes` and `fields`, such as "screen>=27"; it is booked at
-        once when it is free.
+        """Join the waitlist for a seat, from `starts_at` or a local `date` and `clock`. Without `seat_id`, wait for any desk that has
+        all `attributes` and `fields`, such as "screen>=27". A free seat is booked at once.
         """
         given = {"seat_id": seat_id, "starts_at": starts_at, "date": date, "time": clock, "user_id": user_id}
         body: dict[str, Any] = {name: value for name, value in given.items() if value is not None}
@@ -262,7 +263,7 @@ class Bookings(BaseClient):
         return await self._read(f"/api/v1/waitlist/{quote(waiting_id, safe='')}", Waiting, signed=True)
 
     async def leave_waitlist(self, waiting_id: str, *, key: str | None = None) -> None:
-        """Wait no longer. Raises Refused with status 404 when one does not."""
+        """Leave the waitlist. Raises Refused with status 404 if there is no such entry."""
         path = f"/api/v1/waitlist/{quote(waiting_id, safe='')}/leave"
         await self._done(path, None, key or self.make_key(), signed=True)
 
@@ -280,7 +281,7 @@ class Bookings(BaseClient):
         return (await self._read(f"{_booking_path(booking_id)}/history", Steps, signed=True)).items
 
     async def booking(self, booking_id: str) -> Booking:
-        """One booking of one's own. Raises Refused with status 404."""
+        """A booking that the caller may see. Raises Refused with status 404."""
         return await self._read(_booking_path(booking_id), Booking, signed=True)
 
     async def bookings_page(
@@ -312,7 +313,7 @@ class Bookings(BaseClient):
     async def bookings(
         self, *, when: str | None = None, status: str | None = None, limit: int | None = None
     ) -> AsyncIterator[Booking]:
-        """All of one's bookings, page by page (`limit` is the size of a page)."""
+        """Iterate over the caller's bookings; `when` is "upcoming" or "past", and `limit` is the size of a page."""
         cursor: str | None = None
         while True:
             page = await self.bookings_page(when=when, status=status, limit=limit, cursor=cursor)
@@ -323,11 +324,11 @@ class Bookings(BaseClient):
             cursor = page.next
 
     async def history_page(self, *, limit: int | None = None, cursor: str | None = None) -> BookingPage:
-        """One page of all one's bookings, newest first."""
+        """One page of the caller's bookings, newest first."""
         return await self._read("/history", BookingPage, {"limit": limit, "cursor": cursor}, signed=True)
 
     async def history(self, *, limit: int | None = None) -> AsyncIterator[Booking]:
-        """All of one's bookings, newest first, page by page (`limit` is the size of a page)."""
+        """Iterate over all the caller's bookings, newest first; `limit` is the size of a page."""
         cursor: str | None = None
         while True:
             page = await self.history_page(limit=limit, cursor=cursor)
@@ -345,8 +346,8 @@ class Bookings(BaseClient):
         names: bool = False,
         key: str | None = None,
     ) -> Calendar:
-        """A new secret address at which calendar programs read one's own bookings, or those of a space or seat; one that there was for
-        the same ends. With `names` for staff and administrators.
+        """Create a secret calendar feed of the caller's bookings, or of a space or seat. It replaces an earlier feed of the same
+        bookings. `names`, for staff and administrators, shows who booked.
 
         Raises Refused: "forbidden", "unknown-space", "unknown-seat", "too-many-calendars".
         """
@@ -354,11 +355,11 @@ class Bookings(BaseClient):
         return await self._write(_CALENDARS, body, Calendar, key=key, signed=True)
 
     async def calendars(self) -> list[Calendar]:
-        """The addresses there are."""
+        """The caller's calendar feeds."""
         return (await self._read(_CALENDARS, Calendars, signed=True)).items
 
     async def close_calendar(self, calendar_id: str | None = None) -> None:
-        """Revoke a feed URL, if it exists; without an id, that of one's own bookings."""
+        """Revoke a feed URL, if it exists; without an id, that of the caller's bookings."""
         if calendar_id is None:
             for feed in await self.calendars():
                 if feed.space_id is None:

@@ -43,9 +43,9 @@ class Membership(BaseClient):
         return self._learned(answer)
 
     async def add_member(self, member_id: str, raft: str, api: str, *, key: str | None = None) -> Changed:
-        """Make a member of a node that is to be started, a learner at first. For administrators, like all that follow.
+        """Add a node to the cluster as a learner, before it is started. `raft` and `api` are "host:port". For administrators.
 
-        Raises Refused: "member-exists", "address-taken", "too-many-members", "change-pending", or what is wrong with the addresses.
+        Raises Refused: "member-exists", "address-taken", "too-many-members", "change-pending", or a code for an invalid address.
         """
         body = {"id": member_id, "raft": raft, "api": api}
         return await self._write("/api/v1/cluster/members", body, Changed, signed=True, key=key)
@@ -55,30 +55,32 @@ class Membership(BaseClient):
         return await self._write(f"{_member_path(member_id)}/promote", {}, Changed, signed=True, key=key)
 
     async def remove_member(self, member_id: str, *, key: str | None = None) -> Changed:
-        """End a membership. Raises Refused: "would-lose-quorum", "change-pending"; "unknown-member" also when repeated."""
+        """Remove a node from the cluster. Raises Refused: "would-lose-quorum", "change-pending"; "unknown-member" also when repeated."""
         call = Call("DELETE", _member_path(member_id), key=key or self.make_key())
         return decoded(await self._decided(call, signed=True), Changed)
 
     async def replace_member(
         self, member_id: str, incarnation: str = "", *, key: str | None = None
     ) -> Changed:
-        """Give up a member's disk. With its `incarnation`, nothing is done when the member has another one by now."""
+        """Revoke a member's lost disk, so that it can rejoin with an empty one. If `incarnation`, the disk's id, is given and the member
+        already has another disk, nothing changes.
+        """
         body = {"incarnation": incarnation} if incarnation else {}
         return await self._write(f"{_member_path(member_id)}/replace", body, Changed, signed=True, key=key)
 
     async def transfer_leadership(self, to: str | None = None, *, key: str | None = None) -> Leader:
-        """Have that voter lead, or the most caught-up one."""
+        """Transfer leadership to the voter `to`, or to the most up-to-date one."""
         body = {} if to is None else {"to": to}
         return await self._write("/api/v1/cluster/transfer", body, Leader, signed=True, key=key)
 
     async def hold_upgrades(self, held: bool = True, *, key: str | None = None) -> Upgrade:
-        """Keep the cluster's version though all members could run the next, or let it rise again."""
+        """Hold the rules version, so that an upgrade can be rolled back. With `held=False` it may rise again."""
         return await self._write("/api/v1/cluster/upgrade", {"held": held}, Upgrade, signed=True, key=key)
 
     async def give_up_segment(
         self, segment: int, *, force: bool = False, key: str | None = None
     ) -> GivenUpSegment:
-        """Delete the past bookings of a damaged file of the archive for good, so that snapshots, backups and new members work again.
+        """Delete the past bookings of a damaged file of the archive permanently, so that snapshots, backups and new members work again.
 
         Raises Refused: "segment-not-lost" if a member has an intact copy or, without `force`, an unreachable one may have.
         """
@@ -92,7 +94,7 @@ class Membership(BaseClient):
         return await self._read("/api/v1/admin/settings", Settings, signed=True)
 
     async def schedule_backups(self, schedule: BackupSchedule | None, *, key: str | None = None) -> Settings:
-        """Have backups made by themselves, or with None no more. Raises Refused: "not-yet" during an upgrade."""
+        """Set the backup schedule; None turns scheduled backups off. Raises Refused: "not-yet" during an upgrade."""
         return await self.send("PATCH", "/api/v1/admin/settings", {"backups": schedule}, Settings, key=key)
 
     async def set_directory(self, directory: str, *, key: str | None = None) -> Settings:
@@ -110,7 +112,7 @@ class Membership(BaseClient):
         lapse_days: int | None = None,
         key: str | None = None,
     ) -> Settings:
-        """Set who may register: "open", "invitation", "domain" or "closed". None: unchanged. Raises Refused: "no-mail"."""
+        """Set who may register: "open", "invitation", "domain" or "closed". None leaves a setting unchanged. Raises Refused: "no-mail"."""
         given = {
             "registration": who,
             "mail_domains": mail_domains,
@@ -123,15 +125,15 @@ class Membership(BaseClient):
         return await self.send("PATCH", "/api/v1/admin/settings", body, Settings, key=key)
 
     async def write_snapshot(self, server: str, *, key: str | None = None) -> Snapshot:
-        """Have one given server write a snapshot.
+        """Make one server write a snapshot.
 
-        Raises NoNodeAnswers when it does not answer, or needs longer: ask again with the same `key`. Raises Refused for whatever
-        will not pass by itself.
+        Raises NoNodeAnswers when it does not answer, or needs longer: repeat the call with the same `key`. Raises Refused for an error
+        that a retry cannot fix.
         """
         return decoded(await self._asked_of(server, "/api/v1/cluster/snapshot", key), Snapshot)
 
     async def reload(self, server: str, *, key: str | None = None) -> Reloaded:
-        """Have one given server read its cluster.yml and its secret file again.
+        """Make one server reload its cluster.yml and its secret file.
 
         Raises Refused ("change-refused" says what is wrong with the file), or NoNodeAnswers.
         """
@@ -155,7 +157,8 @@ class Membership(BaseClient):
         return self._accepted(answer)
 
     async def stream_backup(self, server: str, write: Callable[[bytes], None]) -> int:
-        """Have one given server send a backup to `write`; the log index that it reflects. See `client.backups.fetch`.
+        """Download a backup from one server, passing each chunk to `write`, and return the log index that it reflects.
+        `deskraft.client.backups.fetch` also checks it.
 
         Raises Refused, or NoNodeAnswers when the server does not answer, or stops before the end.
         """
@@ -198,19 +201,21 @@ class Membership(BaseClient):
     async def diagnosis(self, server: str) -> Diagnosis:
         """The given server's diagnosis of its machine. For administrators, and for programs on the same machine.
 
-        Raises Refused, or NoNodeAnswers. Needs no leader: then the session is shown as it is.
+        Raises Refused, or NoNodeAnswers. It needs no leader, so it does not refresh the session.
         """
         return decoded(await self._get_restricted(server, "/api/v1/cluster/diagnosis"), Diagnosis)
 
     async def metrics(self, server: str) -> str:
-        """The metrics of one given server, as Prometheus reads them. For the same people.
+        """One server's metrics in the Prometheus text format. For administrators, and for programs on the same machine.
 
-        Raises Refused: "not-found" where they have an address of their own.
+        Raises Refused: "not-found" if the node serves them on a separate address.
         """
         return (await self._get_restricted(server, "/metrics")).body.decode()
 
     async def check_stream(self, url: str) -> None:
-        """Whether events come live through any address, as that of a proxy. Raises NoNodeAnswers with the reason when they do not."""
+        """Check that events arrive without buffering through `url`, such as a proxy's. Raises NoNodeAnswers with the reason if they do
+        not.
+        """
         await self._caller.first_bytes(url, Call("GET", "/api/v1/events"), FIRST_BYTES_SECONDS)
 
     async def _get_restricted(self, server: str, path: str) -> Answer:

@@ -18,7 +18,7 @@ class DeprecatedCalls(Bookings):
     """The deprecated methods of the client."""
 
     async def calendar(self) -> Calendar:
-        """Deprecated: use `calendars`. The feed of one's own bookings; raises Refused with status 404 when there is none."""
+        """Deprecated: use `calendars`. The feed of the caller's bookings; raises Refused with status 404 when there is none."""
         feed = next((each for each in await self.calendars() if each.space_id is None), None)
         if feed is None:
             raise Refused(

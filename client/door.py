@@ -17,7 +17,7 @@ class Door(BaseClient):
         return await self._read(f"{_path(space_id)}/now", SpaceNow, signed=self._session is not None)
 
     async def qr_code(self, space_id: str, seat_id: str | None = None) -> QrCode:
-        """The code that leads to a seat, or to the space, on the page. Raises Refused with status 404."""
+        """The QR code that opens a seat, or the space, on the web page. Raises Refused with status 404."""
         return await self._read(
             f"{_path(space_id)}/qr", QrCode, {"seat_id": seat_id}, signed=self._session is not None
         )
@@ -35,7 +35,8 @@ class Door(BaseClient):
         initials: bool = False,
         key: str | None = None,
     ) -> Kiosk:
-        """Set up a screen for a space or one of its seats; with `initials` of who sits there, which administrators may allow.
+        """Create a kiosk, a public screen for a space or one seat. With `initials`, for administrators only, it shows the occupants'
+        initials.
 
         Raises Refused: "forbidden", "unknown-space", "unknown-seat", "too-many-kiosks".
         """

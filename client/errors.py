@@ -8,11 +8,11 @@ from deskraft.client.models import Alternative, Problem
 
 
 class DeskraftError(Exception):
-    """Anything that the client raises on purpose."""
+    """The base class of the client's exceptions."""
 
 
 class Refused(DeskraftError):  # noqa: N818 - a refusal is an answer, not a failure of the program
-    """The cluster decided against the request; asking again unchanged gives the same."""
+    """The cluster rejected the request. `problem` is its error document, and `retry_after_seconds` its `Retry-After`, if any."""
 
     def __init__(self, problem: Problem, retry_after_seconds: float | None = None) -> None:
         self.problem = problem
@@ -27,12 +27,12 @@ class Refused(DeskraftError):  # noqa: N818 - a refusal is an answer, not a fail
 
     @property
     def code(self) -> str:
-        """The problem's name, such as "seat-taken"."""
+        """The error code, such as "seat-taken"."""
         return self.problem.code
 
     @property
     def alternatives(self) -> list[Alternative]:
-        """Free places offered instead of a taken one."""
+        """Free seats and times offered instead of a taken one."""
         return self.problem.alternatives
 
 
@@ -43,7 +43,7 @@ class Unauthenticated(Refused):
 class NoNodeAnswers(DeskraftError):  # noqa: N818 - named for what the user sees
     """No node could serve the request before its deadline; it was not carried out.
 
-    `reasons` says for each server asked what it answered last.
+    `reasons` maps each server that was tried to its last error.
     """
 
     def __init__(self, reasons: Mapping[str, str], summary: str = "no node answers") -> None:
@@ -55,7 +55,7 @@ class NoNodeAnswers(DeskraftError):  # noqa: N818 - named for what the user sees
 class OutcomeUnknown(NoNodeAnswers):
     """The deadline passed while a write may or may not have been carried out.
 
-    Repeat the same call with `key` to learn which; it will not happen twice.
+    Repeat the same call with `key=error.key` to find out; it will not take effect twice.
     """
 
     def __init__(self, reasons: Mapping[str, str], key: str) -> None:
@@ -64,4 +64,4 @@ class OutcomeUnknown(NoNodeAnswers):
 
 
 class BadAnswer(DeskraftError):  # noqa: N818 - named for what the user sees
-    """A server answered with something that no Deskraft node says."""
+    """The response did not come from a Deskraft node."""

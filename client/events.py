@@ -74,7 +74,7 @@ class _Course:
 
 
 class Events(BaseClient):
-    """Past events; a log-in adds what is one's own."""
+    """Past events; a log-in adds what is the caller's own."""
 
     async def events(
         self,
@@ -86,7 +86,7 @@ class Events(BaseClient):
     ) -> AsyncIterator[FeedEvent | Reset]:
         """Stream events from now on, or after a given one, until the caller stops.
 
-        Raises NoNodeAnswers when no node has been heard for `patience_seconds`, Unauthenticated when the session has ended.
+        Raises NoNodeAnswers when no node has responded for `patience_seconds`, Unauthenticated when the session has ended.
         """
         query = _query(spaces, types)
         place = after or ""
@@ -112,7 +112,7 @@ class Events(BaseClient):
         spaces: tuple[str, ...] = (),
         types: tuple[str, ...] = (),
     ) -> EventPage:
-        """A page of what has happened after an event, or of the oldest that is kept."""
+        """One page of the events after the id `after`, or from the oldest that is retained."""
         query: dict[str, Any] = {**_query(spaces, types), "after": after, "limit": limit}
         return await self._read(PATH, EventPage, query, signed=self._session is not None)
 

@@ -15,36 +15,42 @@ class SecondFactors(BaseClient):
     """For people who log in, not for access tokens."""
 
     async def finish_login(self, ticket: str, code: str) -> Session:
-        """Go on after the refusal "factor-needed", with its `problem.ticket`. Raises Refused: "wrong-factor", "ticket-ended"."""
+        """Complete a log-in after the refusal "factor-needed", with its `problem.ticket`. Raises Refused: "wrong-factor",
+        "ticket-ended".
+        """
         return await self._keep_unnamed(
             await self._write("/api/v1/auth/factor", {"ticket": ticket, "code": code}, Tokens, signed=False)
         )
 
     async def factors(self) -> FactorsView:
-        """One's second factors."""
+        """The caller's second factors."""
         return await self._read(f"{_ME}/factors", FactorsView, signed=True)
 
     async def begin_totp(self, password: str = "") -> FactorSetupView:
-        """A secret for an authenticator app. The first factor needs the password. Raises Refused: "wrong-password"."""
+        """Start adding an authenticator app: returns its secret, and a ticket for `add_totp`. The first factor needs the password.
+        Raises Refused: "wrong-password".
+        """
         return await self.send(
             "POST", f"{_ME}/factor-setup", {"kind": "totp", "password": password}, FactorSetupView
         )
 
     async def add_totp(self, ticket: str, name: str, code: str) -> list[str]:
-        """Enrol the app by its first code. The first factor returns recovery codes, and ends other sessions and all access tokens."""
+        """Enrol an authenticator app, with the `ticket` from `begin_totp` and the app's first code. The first factor returns recovery
+        codes, and ends other sessions and all access tokens.
+        """
         body = {"ticket": ticket, "name": name, "code": code}
         return (await self.send("POST", f"{_ME}/factors", body, RecoveryCodesView)).recovery_codes
 
     async def remove_factor(self, factor_id: str) -> None:
-        """Remove an app or a passkey. Raises Refused: "factor-not-found", "last-factor"."""
+        """Remove an authenticator app or a passkey. Raises Refused: "factor-not-found", "last-factor"."""
         await self.send_no_content("DELETE", f"{_ME}/factors/{quote(factor_id, safe='')}", None)
 
     async def keep_factor(self, factor_id: str) -> None:
-        """Confirm that a factor with `needs_review` is one's own. Raises Refused: "factor-not-found"."""
+        """Confirm that a factor with `needs_review` is the caller's own. Raises Refused: "factor-not-found"."""
         await self.send_no_content("POST", f"{_ME}/factors/{quote(factor_id, safe='')}/keep", None)
 
     async def renew_recovery_codes(self) -> list[str]:
-        """New recovery codes; those before no longer work."""
+        """Create new recovery codes, which replace the old ones."""
         return (await self.send("POST", f"{_ME}/recovery-codes", {}, RecoveryCodesView)).recovery_codes
 
     async def factor_policy(self) -> str:
@@ -52,7 +58,7 @@ class SecondFactors(BaseClient):
         return (await self._read(_POLICY, FactorPolicyView, signed=True)).required_of
 
     async def require_factors(self, required_of: str) -> None:
-        """Set that. Raises Refused: "factor-setup-needed" until one has a factor oneself."""
+        """Set who needs a second factor; see `factor_policy`. Raises Refused: "factor-setup-needed" if the caller has none yet."""
         await self.send_no_content("PUT", _POLICY, {"required_of": required_of})
 
     async def reset_factors(self, user_id: str) -> None:

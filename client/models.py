@@ -112,7 +112,7 @@ FieldProblem = problems.FieldErrorView
 
 
 class Problem(problems.ProblemView, frozen=True):
-    """An error. What a proxy on the way says may lack any member (RFC 9457, 3.1)."""
+    """An error document, with all fields of `ProblemView`. One from a proxy may lack any of them (RFC 9457, 3.1), hence the defaults."""
 
     type: str = "about:blank"
     title: str = ""
@@ -126,7 +126,7 @@ class Problem(problems.ProblemView, frozen=True):
 
 
 class Wish(Struct, frozen=True, omit_defaults=True):
-    """A place to ask for: `starts_at` with its offset, or `date` and `time` as the clocks of the space show them."""
+    """A seat and time to book: `starts_at` with its offset, or the space's local `date` and `time`."""
 
     space_id: str
     seat_id: str
@@ -137,7 +137,7 @@ class Wish(Struct, frozen=True, omit_defaults=True):
 
 
 class Invitee(Struct, frozen=True, omit_defaults=True):
-    """Somebody to invite to a room booking: a member by `user_id`, or a guest by `name`, with an optional `email`."""
+    """An attendee of a room booking: a member by `user_id`, or a guest by `name`, with an optional `email`."""
 
     user_id: str | None = None
     name: str | None = None
@@ -145,12 +145,11 @@ class Invitee(Struct, frozen=True, omit_defaults=True):
 
 
 class Session(Struct, frozen=True):
-    """A log-in that can be kept: give it to `Client(session=…)` later. It is a secret.
+    """A session that can be stored: pass it to `Client(session=…)` later. It is a secret.
 
-    `expires_at` is when the access token ends, in seconds since the epoch by this machine's clock.
-    `refresh_key` is the idempotency key of the next refresh: kept beside the token, so that a refresh whose
-    answer was lost, even to a crash of this process, is repeated rather than taken for the reuse of a
-    stolen token.
+    `expires_at` is when the access token ends, in seconds since the epoch by this machine's clock. `refresh_key` is the idempotency key
+    of the next refresh: it is stored with the token, so that a refresh whose response was lost, even in a crash, counts as a retry and
+    not as the reuse of a stolen token.
     """
 
     login: str

@@ -109,7 +109,7 @@ class Passes:
         valid_until: date | str = "",
         key: str | None = None,
     ) -> LedgerLineView:
-        """Add to a balance, or take a negative amount from it. Raises Refused: "balance-too-low"."""
+        """Correct a balance by a positive or negative amount. Raises Refused: "balance-too-low"."""
         body = _given(
             amount=amount,
             unit=unit,
@@ -131,7 +131,7 @@ class Passes:
     async def ledger(
         self, *, user_id: str = "", group_id: str = "", limit: int | None = None, cursor: str | None = None
     ) -> LedgerView:
-        """The ledger of everybody, a person or a group, newest first."""
+        """One page of the whole ledger, or of a person's or group's, newest first."""
         query = _given(user_id=user_id, group_id=group_id, limit=limit, cursor=cursor)
         return await self._client.send("GET", _ALL + "/ledger", None, LedgerView, query=query)
 

@@ -117,7 +117,7 @@ class Rooms:
     async def set_attendees(
         self, booking_id: str, attendees: Sequence[Invitee], *, language: str = "en", key: str | None = None
     ) -> Booking:
-        """Replace the list; whoever stays on it keeps their answer. Raises Refused: "over-capacity", "user-not-found"."""
+        """Replace a meeting's attendees; those who stay keep their response. Raises Refused: "over-capacity", "user-not-found"."""
         body = {"attendees": list(attendees), "language": language}
         return await self._client.send("PUT", _attendees_path(booking_id), body, Booking, key=key)
 
@@ -131,7 +131,9 @@ class Rooms:
         language: str = "en",
         key: str | None = None,
     ) -> Series:
-        """Set the title, or replace the list, on all remaining dates; None leaves it. Raises Refused as `set_attendees` does."""
+        """Set the title or the attendees on all remaining dates of a meeting; None leaves one unchanged. Raises Refused as
+        `set_attendees` does.
+        """
         fields = {
             "subject": subject,
             "attendees": None if attendees is None else list(attendees),
@@ -153,7 +155,7 @@ class Rooms:
         return await self._client.send("GET", _BOOKINGS, None, BookingPage, query=query)
 
     async def find_people(self, text: str) -> list[Person]:
-        """Members to invite, of those whom the user may see."""
+        """Find users to invite, among those whom the caller may see."""
         return (
             await self._client.send("GET", "/api/v1/invitees", None, PeopleView, query={"search": text})
         ).items

@@ -39,7 +39,7 @@ class Browsing(BaseClient):
         return self._session is not None
 
     async def spaces(self) -> list[Space]:
-        """Every coworking. Some seats may be hidden from who may not book them."""
+        """All spaces. Seats of hidden zones are left out unless the caller may book them."""
         spaces: list[Space] = []
         cursor: str | None = None
         while True:
@@ -50,7 +50,7 @@ class Browsing(BaseClient):
             cursor = page.next
 
     async def space(self, space_id: str) -> Space:
-        """One coworking. Raises Refused with status 404."""
+        """One space. Raises Refused with status 404."""
         return await self._read(f"/api/v1/spaces/{quote(space_id, safe='')}", Space, signed=self._signs)
 
     async def availability(
@@ -62,8 +62,8 @@ class Browsing(BaseClient):
         fields: Sequence[str] = (),
         zone: str | None = None,
     ) -> Availability:
-        """The seats of a space on one of its local days, "2026-12-01"; one's own are "mine" when logged in. Only those with all `attributes`
-        and `fields`, such as "standing" or "screen>=27".
+        """The state of each seat's slots on a local date; the caller's own are "mine". `attributes` and `fields`, such as "standing" or
+        "screen>=27", select the seats that have all of them.
         """
         path = f"/api/v1/spaces/{quote(space_id, safe='')}/availability"
         query = {"date": date, "zone": zone, **_having(attributes, fields)}
@@ -109,7 +109,7 @@ class Browsing(BaseClient):
         return await self._read(path, SeatHistory, {"date": date, "as_of": as_of}, signed=self._signs)
 
     async def picture(self, space_id: str, floor: str = "") -> bytes:
-        """The picture behind the plan of a floor: PNG, JPEG or WebP. Raises Refused with status 404."""
+        """The background image of a floor plan: PNG, JPEG or WebP. Raises Refused with status 404."""
         call = Call("GET", f"/api/v1/spaces/{quote(space_id, safe='')}/picture", {"floor": floor})
         return (await self._decided(call, signed=False)).body
 
@@ -122,7 +122,7 @@ class Browsing(BaseClient):
         return await self._read(_day_path(space_id), DeskDay, {"date": date}, signed=True)
 
     async def day_csv(self, space_id: str, date: str) -> bytes:
-        """The same as CSV (RFC 4180) in UTF-8."""
+        """Like `day`, as CSV (RFC 4180) in UTF-8."""
         call = Call("GET", _day_path(space_id), {"date": date, "format": "csv"})
         return (await self._decided(call, signed=True)).body
 
@@ -159,7 +159,7 @@ class Browsing(BaseClient):
     async def occupancy_csv(
         self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
     ) -> bytes:
-        """The same as CSV (RFC 4180) in UTF-8."""
+        """Like `occupancy`, as CSV (RFC 4180) in UTF-8."""
         query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
         return (await self._decided(Call("GET", _REPORT, query), signed=True)).body
 
@@ -168,7 +168,7 @@ class Browsing(BaseClient):
     ) -> BookingReport:
         """Bookings, attendance and lead times over an inclusive range of local days; for administrators.
 
-        `by` is "day", "seat", "zone", "group", "space", or "lead": how long before. Only seats and zones need a `space_id`.
+        `by` is "day", "seat", "zone", "group", "space", or "lead" (how far ahead it was booked). Only seats and zones need a `space_id`.
         """
         return await self._read(
             _BOOKINGS, BookingReport, _report_query(space_id, first, last, by, rooms), signed=True
@@ -177,7 +177,7 @@ class Browsing(BaseClient):
     async def booking_report_csv(
         self, space_id: str | None, first: str, last: str, by: str = "day", *, rooms: bool = False
     ) -> bytes:
-        """The same as CSV (RFC 4180) in UTF-8."""
+        """Like `booking_report`, as CSV (RFC 4180) in UTF-8."""
         query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
         return (await self._decided(Call("GET", _BOOKINGS, query), signed=True)).body
 

@@ -33,8 +33,8 @@ class SingleSignOn(BaseClient):
     async def login_sso(
         self, open_url: Callable[[str], object], provider: str = "", *, wait_seconds: float = BROWSER_SECONDS
     ) -> Session:
-        """Log in by a provider, which may be left out where there is one. `open_url` shows an address in a browser on this machine, and returns at
-        once. Raises Refused: "provider-not-found", "provider-unavailable", and as `finish_sso`.
+        """Log in by single sign-on; `provider` may be omitted if there is only one. `open_url` must open a URL in a browser on this
+        machine, and return at once. Raises Refused: "provider-not-found", "provider-unavailable", and as `finish_sso`.
         """
         answer = await self._decided(Call("GET", "/api/v1/auth/options"), signed=False)
         known = [each.id for each in decoded(answer, AuthOptions).providers]
@@ -77,7 +77,7 @@ class SingleSignOn(BaseClient):
         )
 
     async def identities(self) -> IdentitiesView:
-        """One's links to providers. They are made on the page."""
+        """The caller's links to identity providers, which are created on the web page."""
         return await self._read(_MINE, IdentitiesView, signed=True)
 
     async def unlink(self, provider: str, user_id: str = "") -> None:
@@ -90,14 +90,15 @@ class SingleSignOn(BaseClient):
         await self.send_no_content("DELETE", path, None)
 
     async def sso_settings(self) -> SsoView:
-        """The providers, who keeps a password, and who waits for approval."""
+        """The identity providers, the break-glass administrators, and the applicants who await approval."""
         return await self._read(_ADMIN, SsoView, signed=True)
 
     async def put_provider(
         self, /, provider: str, name: str, issuer: str, client_id: str, **settings: Any
     ) -> SavedProviderView:
-        """Add a provider, or replace all its settings, named as in the API; an omitted `client_secret`, `verified_claim` or `trusted_domains`
-        stays. `sso_preset` gives settings. Raises Refused: "issuer-changed", or "invalid-body" for a wrong issuer.
+        """Add a provider, or replace all its settings, named as in the API; only `client_secret`, `verified_claim` and `trusted_domains`
+        are kept if omitted. `sso_preset` gives the usual settings. Raises Refused: "issuer-changed", or "invalid-body" for a wrong
+        issuer.
         """
         body = {"name": name, "issuer": issuer, "client_id": client_id, **settings}
         return await self.send("PUT", f"{_ADMIN}/providers/{_part(provider)}", body, SavedProviderView)
@@ -133,7 +134,9 @@ class SingleSignOn(BaseClient):
         await self.send_no_content("DELETE", f"{_ADMIN}/providers/{_part(provider)}", None)
 
     async def set_break_glass(self, logins: Sequence[str]) -> None:
-        """Switch passwords off for all but these administrators; none: on again. Raises Refused: "last-way-in"."""
+        """Allow password log-in only for these administrators. An empty list allows it for all users again. Raises Refused:
+        "last-way-in".
+        """
         await self.send_no_content("PUT", f"{_ADMIN}/break-glass", {"logins": list(logins)})
 
     async def approve_applicant(self, applicant_id: str, login: str, *, existing: bool = False) -> None:

@@ -102,7 +102,7 @@ def init(config_path: Path, folder: Path, days: int) -> None:
     "hosts",
     multiple=True,
     required=True,
-    help="A name or an address at which it is reached. May be given several times.",
+    help="A name or an address at which it is reached. Can be repeated.",
 )
 @_with_folder
 @context.everywhere

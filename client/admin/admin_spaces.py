@@ -37,7 +37,9 @@ FieldValue = bool | int | str | None  # of a seat, by the kind of the field
 
 
 class Agreed(Struct, frozen=True):
-    """The decision on the affected bookings whose list has this token."""
+    """Whether to keep or cancel the bookings that a change affects. `token` is `problem.affected.token` of the refusal
+    "affected-changed".
+    """
 
     token: str = ""
     if_affected: Literal["keep", "cancel"] = "keep"
@@ -58,7 +60,7 @@ class Premises:
         self._client = client
 
     async def spaces(self) -> list[ManagedSpace]:
-        """Every space, the retired ones too."""
+        """All spaces, including retired ones."""
         return (await self._client.send("GET", _ALL, None, spaces.ManagedSpacesView)).items
 
     async def space(self, space_id: str) -> ManagedSpace:
@@ -77,8 +79,8 @@ class Premises:
         seats: Sequence[str],
         key: str | None = None,
     ) -> SpaceChange:
-        """Make a space with the same hours on every weekday. `seats` are ids, or names in any script; ids are derived from names, the
-        space's too. Raises Refused: "space-exists", or what is wrong.
+        """Create a space with the same hours on every weekday. `seats` are ids, or names in any script; ids are derived from names, the
+        space's too. Raises Refused: "space-exists", or a code for an invalid value.
         """
         body = {
             **_given(id=space_id), "name": name, "timezone": timezone, "opens": opens, "closes": closes,
@@ -110,8 +112,9 @@ class Premises:
         if_match: str = "",
         key: str | None = None,
     ) -> SpaceChange:
-        """Change what is given. `hours` by weekday ("mon" …), None: closed; `policy` by its fields, 0 and False: no limit; `zone_rules`,
-        `group_policies`, `day_parts` and `seat_fields` are all of them from now on. Raises Refused: "unknown-group".
+        """Change a space; omitted arguments stay as they are. `hours` maps weekdays ("mon" …) to hours, or to None for closed. `policy`
+        maps fields to limits; 0 or False removes one. `zone_rules`, `group_policies`, `day_parts` and `seat_fields` replace the whole
+        list. Raises Refused: "unknown-group".
         """
         body = _given(
             name=name, timezone=timezone, slot_minutes=slot_minutes, hours=hours, policy=policy, retired=retired,
@@ -150,7 +153,7 @@ class Premises:
         if_match: str = "",
         key: str | None = None,
     ) -> SpaceChange:
-        """Close local dates, or give them `hours`, or the `usual` ones of the week again."""
+        """Close a space on the local dates `first` to `last`, or set other `hours` for them. `usual` restores the weekly hours."""
         body = _given(first=first, last=last)
         if hours is not None:
             body |= {"opens": hours.opens, "closes": hours.closes}
@@ -241,7 +244,9 @@ class Premises:
         if_match: str = "",
         key: str | None = None,
     ) -> SpaceChange:
-        """Change what is given of a seat. `outages` are all times at which it is out of service from now on; of `fields` None takes one away."""
+        """Change a seat; omitted arguments stay as they are. `outages` replaces the list of times when it is out of service. In
+        `fields`, None removes a value.
+        """
         body = _given(
             label=label,
             zone=zone,
@@ -303,7 +308,7 @@ class Premises:
     async def set_picture(
         self, space_id: str, picture: bytes, *, units: int, floor: str = "", key: str | None = None
     ) -> None:
-        """Lay a PNG, JPEG or WebP of at most 4 MiB behind the plan of a floor, `units` of it wide.
+        """Set a floor plan's background image: a PNG, JPEG or WebP of at most 4 MiB. `units` is its width in the plan's units.
 
         Raises Refused: "invalid-body", "too-many-pictures"; "not-yet" while the cluster is being upgraded. Raises ValueError
         for a file far above the limit.

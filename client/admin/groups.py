@@ -30,7 +30,7 @@ class Groups:
         self._client = client
 
     async def all(self) -> list[Group]:
-        """Every group, in the order in which they were made."""
+        """All groups, oldest first."""
         return (await self._client.send("GET", _ALL, None, GroupsView)).items
 
     async def get(self, group_id: str) -> Members:
@@ -38,7 +38,7 @@ class Groups:
         return await self._client.send("GET", _path(group_id), None, Members)
 
     async def create(self, group_id: str, name: str, *, key: str | None = None) -> Group:
-        """Make a group. Raises Refused: "group-exists", "too-many-groups"."""
+        """Create a group. Raises Refused: "group-exists", "too-many-groups"."""
         return await self._client.send("POST", _ALL, {"id": group_id, "name": name}, Group, key=key)
 
     async def rename(self, group_id: str, name: str, *, key: str | None = None) -> None:
@@ -46,7 +46,7 @@ class Groups:
         await self._client.send_no_content("PATCH", _path(group_id), {"name": name}, key=key)
 
     async def remove(self, group_id: str, *, key: str | None = None) -> None:
-        """Remove a group. Raises Refused: "group-in-use" while a space keeps a zone for it."""
+        """Remove a group. Raises Refused: "group-in-use" while a zone is reserved for it."""
         await self._client.send_no_content("DELETE", _path(group_id), None, key=key)
 
     async def change(
@@ -58,9 +58,10 @@ class Groups:
         key: str | None = None,
         on_warning: Callable[[PolicyWarning], object] | None = None,
     ) -> None:
-        """Add users by their ids, and take others out: all of them, or nobody.
+        """Add and remove users by their ids, atomically.
 
-        `on_warning` hears of each user who now books without passes. Raises Refused: "user-not-found", "too-many-groups", "group-full".
+        `on_warning` is called for each user who now books without passes. Raises Refused: "user-not-found", "too-many-groups",
+        "group-full".
         """
         body = {"add": list(add), "remove": list(remove)}
         await self._client.send_for_warnings("POST", _path(group_id) + "/members", body, on_warning, key=key)

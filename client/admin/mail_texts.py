@@ -19,7 +19,7 @@ class MailTexts(BaseClient):
     """Mail templates. For anybody but administrators each raises Refused "forbidden"."""
 
     async def mail_texts(self, space_id: str | None = None) -> list[MailText]:
-        """The words of each kind of mail in each language, for one space or for all that have none of their own."""
+        """The text of each kind of email in each language: that of one space, or the cluster's default."""
         return (await self._read(_PATH, MailTextsView, {"space_id": space_id}, signed=True)).items
 
     async def set_mail_text(
@@ -32,13 +32,15 @@ class MailTexts(BaseClient):
         space_id: str | None = None,
         key: str | None = None,
     ) -> None:
-        """Use these words from now on; what is empty is as usual. Raises Refused: "invalid-body" for an unknown name in braces."""
+        """Set the subject and opening of one kind of email; an empty one gets the default text. Raises Refused: "invalid-body" for an
+        unknown name in braces.
+        """
         await self.send_no_content("PUT", _PATH, _body(language, kind, subject, opening, space_id), key=key)
 
     async def preview_mail_text(
         self, language: str, kind: str, *, subject: str = "", opening: str = "", space_id: str | None = None
     ) -> MailPreview:
-        """A preview of the mail."""
+        """Preview an email with this subject and opening, without saving them."""
         body = _body(language, kind, subject, opening, space_id)
         return await self.send("POST", f"{_PATH}/preview", body, MailPreview)
 

@@ -26,20 +26,24 @@ class SecurityLog(BaseClient):
         return await self._read(_OWN, SecurityLogView, query, signed=True)
 
     async def report_not_me(self, number: int, *, key: str | None = None) -> None:
-        """Report a record as somebody else's doing. Other sessions, access tokens and calendar feeds end; change the password next."""
+        """Report that a record of the security log was not caused by the caller. Other sessions, access tokens and calendar feeds end;
+        change the password next.
+        """
         await self.send_no_content("POST", f"{_OWN}/{number}/not-me", None, key=key)
 
     async def security_log(
         self, *, user_id: str = "", what: str = "", address: str = "", limit: int = 50, cursor: str = ""
     ) -> SecurityLogView:
-        """Everybody's records, newest first. With a filter a page may be short, and still have a `next`."""
+        """One page of the whole security log, newest first; for administrators. With a filter a page may be short, and still have a
+        `next`.
+        """
         given = {"user_id": user_id, "what": what, "address": address, "limit": str(limit), "cursor": cursor}
         return await self._read(
             _ALL, SecurityLogView, {name: value or None for name, value in given.items()}, signed=True
         )
 
     async def export_security_log(self, *, after: int = 0) -> AsyncIterator[SecurityRecordView]:
-        """All records with a higher number, oldest first."""
+        """Iterate over the security log's records with a number above `after`, oldest first."""
         while lines := await self.fetch(f"{_ALL}/export", {"after": str(after)}):
             try:
                 records = msgspec.json.Decoder(SecurityRecordView).decode_lines(lines)
@@ -50,7 +54,7 @@ class SecurityLog(BaseClient):
             after = records[-1].number
 
     async def security_receipt(self) -> SecurityReceiptView:
-        """The current head of each chain. Keep it away from the cluster, for `verify`."""
+        """The current head of each of the security log's hash chains. Store it outside the cluster, to verify the log later."""
         return await self._read(f"{_ALL}/receipt", SecurityReceiptView, signed=True)
 
 

@@ -21,12 +21,12 @@ class ServiceAccounts(BaseClient):
     async def add_service_account(
         self, login: str, *, description: str = "", role: str = "user", key: str | None = None
     ) -> UserView:
-        """Make an account that only tokens can use. Raises Refused: "login-taken", "invalid-login"."""
+        """Create a service account, which only access tokens can use. Raises Refused: "login-taken", "invalid-login"."""
         body = {"login": login, "description": description, "role": role}
         return await self.send("POST", _PATH, body, UserView, key=key)
 
     async def remove_service_account(self, user_id: str, *, key: str | None = None) -> None:
-        """Erase it: its tokens end, and its own bookings are cancelled. Raises Refused: "user-not-found"."""
+        """Erase a service account: its tokens end, and its own bookings are cancelled. Raises Refused: "user-not-found"."""
         await self.send_no_content("DELETE", _path(user_id), None, key=key)
 
     async def make_service_token(
@@ -39,7 +39,9 @@ class ServiceAccounts(BaseClient):
         space_ids: Sequence[str] = (),
         key: str | None = None,
     ) -> NewAccessTokenView:
-        """A token of a service account, shown this once; with `space_ids` for those spaces only. Raises Refused: "too-many-tokens"."""
+        """Create an access token for a service account; it is returned only once. `space_ids` restricts it to those spaces. Raises
+        Refused: "too-many-tokens".
+        """
         body = {
             "name": name,
             "scopes": list(scopes),

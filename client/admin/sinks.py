@@ -38,7 +38,7 @@ class Sinks:
         self._client = client
 
     async def all(self) -> list[Sink]:
-        """All of them, in the order in which they came."""
+        """All sinks, oldest first."""
         return (await self._client.send("GET", _PATH, None, sinks.SinksView)).items
 
     async def get(self, sink_id: str) -> Sink:
@@ -71,11 +71,11 @@ class Sinks:
             query["cursor"] = page.next
 
     async def replay(self, sink_id: str, ids: Sequence[str] | None = None, *, key: str | None = None) -> int:
-        """Try these dead letters again, or all of them: how many, for there is not always room. They come after later events."""
+        """Retry these dead letters, or all. Returns how many fitted into the retry queue. They arrive after later events."""
         return await self._to_letters(sink_id, "replay", ids, key)
 
     async def drop(self, sink_id: str, ids: Sequence[str] | None = None, *, key: str | None = None) -> int:
-        """Forget these dead letters, or all of them: how many there were. They are never delivered."""
+        """Delete these dead letters, or all, without delivering them. Returns their number."""
         return await self._to_letters(sink_id, "drop", ids, key)
 
     async def _to_letters(self, sink_id: str, act: str, ids: Sequence[str] | None, key: str | None) -> int:

@@ -30,9 +30,9 @@ class Tables(ImportJobs):
         paid: bool = False,
         create_groups: bool | None = None,
     ) -> Imported:
-        """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id`: whose seats and bookings they are, whatever
-        the table says. `history`: also import the bookings that have begun. `paid`: the bookings spend no passes.
-        `create_groups`: create the missing groups of people; by default only those of a column `team`.
+        """Import a table. `csv` is text, or the bytes of a CSV or .xlsx file. `space_id` overrides the table's space column. `history`:
+        also import the bookings that have begun. `paid`: the bookings spend no passes. `create_groups`: create the missing groups of
+        people; by default only those of a column `team`.
 
         Up to 1,000 rows and 1 MiB are imported all or none. A larger table, except of assignments, becomes a job, which is validated
         whole and then applied in parts;
@@ -86,8 +86,8 @@ class Tables(ImportJobs):
         file_format: Literal["csv", "xlsx"] = "csv",
         delimiter: Literal["comma", "semicolon"] = "comma",
     ) -> bytes:
-        """A table as CSV (RFC 4180) in UTF-8, or as a workbook. Bookings can be those of one `status` that begin on the local days `first`
-        to `last`, people those with `search` in their login. Raises Refused: "report-too-large".
+        """Export a table as CSV (RFC 4180) in UTF-8, or as a workbook. `status` and the local start dates `first` to `last` filter
+        bookings; `search` filters people by login. Raises Refused: "report-too-large".
         """
         given = {
             "what": what,
@@ -104,6 +104,6 @@ class Tables(ImportJobs):
     async def holidays(
         self, country: str | None = None, year: int | None = None, *, region: str = "", language: str = "en"
     ) -> Holidays:
-        """The public holidays of a country in a year; without a year its regions, without a country which ones there are."""
+        """The public holidays of a country in a year. Without `year`, its regions; without `country`, the supported countries."""
         query = {"country": country, "year": year, "region": region or None, "language": language}
         return await self._read("/api/v1/admin/holidays", Holidays, query, signed=True)

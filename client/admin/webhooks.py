@@ -33,7 +33,7 @@ class Webhooks:
         self._client = client
 
     async def all(self) -> list[Webhook]:
-        """All of them, the oldest first."""
+        """All webhooks, oldest first."""
         return (await self._client.send("GET", _PATH, None, webhooks.WebhooksView)).items
 
     async def get(self, webhook_id: str) -> Webhook:
@@ -51,8 +51,8 @@ class Webhooks:
         language: str = "en",
         key: str | None = None,
     ) -> WebhookWithSecret:
-        """Deliver events to `url` from now on: of these types (or that begin so), in these spaces; none: all. A `chat`
-        ("slack", "mattermost", "teams", "telegram") gets lines of text in that language.
+        """Deliver new events to `url`. `types`, which also match as prefixes, and `space_ids` filter them; by default all are sent. A
+        `chat` ("slack", "mattermost", "teams", "telegram") gets lines of text in that language.
         """
         body: dict[str, object] = {
             "url": url, "description": description, "types": list(types), "space_ids": list(space_ids)
@@ -71,7 +71,7 @@ class Webhooks:
         space_ids: Sequence[str] | None = None,
         key: str | None = None,
     ) -> Webhook:
-        """Change what is given."""
+        """Change a webhook; omitted arguments stay as they are."""
         given = {"url": url, "description": description, "types": types, "space_ids": space_ids}
         body = {name: value for name, value in given.items() if value is not None}
         return await self._client.send("PATCH", _path(webhook_id), body, Webhook, key=key)
@@ -87,7 +87,7 @@ class Webhooks:
     async def rotate(
         self, webhook_id: str, *, overlap_hours: int = 24, key: str | None = None
     ) -> WebhookWithSecret:
-        """Another secret; the one so far signs beside it for some hours."""
+        """Create a new secret. The old one also signs for `overlap_hours`."""
         body = {"overlap_hours": overlap_hours}
         return await self._client.send(
             "POST", f"{_path(webhook_id)}/rotate", body, WebhookWithSecret, key=key
@@ -98,7 +98,7 @@ class Webhooks:
         return await self._client.send("POST", f"{_path(webhook_id)}/test", {}, WebhookTest)
 
     async def remove(self, webhook_id: str) -> None:
-        """Deliver nothing there any more."""
+        """Delete a webhook and its pending events."""
         await self._client.send_no_content("DELETE", _path(webhook_id), None)
 
 

@@ -72,7 +72,7 @@ def writing(command: AnyCommand) -> AnyCommand:
         metavar="KEY",
         expose_value=False,
         callback=_remember(_KEY),
-        help="Repeat an attempt whose outcome is unknown, without doing it twice.",
+        help="The idempotency key of an attempt whose outcome is unknown, to retry it safely.",
     )(command)
     return everywhere(command)
 

@@ -36,8 +36,12 @@ _WHO = {
     default=None,
     help="With open: people confirm their mail address first.",
 )
-@click.option("--per-network", type=int, metavar="N", help="Accounts a day from one network; 0: any.")
-@click.option("--proof-bits", type=int, metavar="N", help="Proof of work, such as 18; 0: none.")
+@click.option(
+    "--per-network", type=int, metavar="N", help="The most registrations a day from one network; 0: no limit."
+)
+@click.option(
+    "--proof-bits", type=int, metavar="N", help="The difficulty of the proof of work, such as 18; 0: none."
+)
 @click.option(
     "--lapse-days", type=int, metavar="N", help="Delete accounts that are unused for this long; 0: never."
 )
@@ -105,9 +109,15 @@ invitation.add_command(personal_invitations.accept)
 
 
 @invitation.command()
-@click.option("--days", type=click.IntRange(1, 90), default=7, show_default=True, help="How long it works.")
 @click.option(
-    "--uses", type=click.IntRange(1, 1000), default=1, show_default=True, help="For how many people."
+    "--days", type=click.IntRange(1, 90), default=7, show_default=True, help="How many days it is valid."
+)
+@click.option(
+    "--uses",
+    type=click.IntRange(1, 1000),
+    default=1,
+    show_default=True,
+    help="How many people can register with it.",
 )
 @click.option("--group", "groups", multiple=True, metavar="ID", help="A group that they join.")
 @click.option("--admin", is_flag=True, help="Invite an administrator.")
@@ -208,7 +218,7 @@ def withdraw(invitation_id: str) -> None:
 def ask(address: str, language: str) -> None:
     """Have an invitation mailed to your ADDRESS.
 
-    Where people confirm their mail address before they register.
+    For clusters that require a confirmed email address to register.
 
     \b
     Examples:

@@ -41,7 +41,9 @@ def security_log() -> None:
 )
 @click.option("--address", default="", help="The records from an IP address. For administrators.")
 @click.option("--what", default="", help="Only this kind, such as log-in-failed.")
-@click.option("--limit", type=click.IntRange(1, 200), default=50, show_default=True)
+@click.option(
+    "--limit", type=click.IntRange(1, 200), default=50, show_default=True, help="The maximum number to show."
+)
 @click.option("--cursor", default="", help="The `next` cursor of the previous page.")
 @context.everywhere
 def show(everybody: bool, who: str | None, address: str, what: str, limit: int, cursor: str) -> None:

@@ -15,8 +15,10 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.argument("login", required=False)
-@click.option("--sso", is_flag=True, help="By single sign-on, in a browser on this machine.")
-@click.option("--provider", metavar="ID", default="", help="With --sso, where there are several.")
+@click.option("--sso", is_flag=True, help="Log in by single sign-on, in a browser on this machine.")
+@click.option(
+    "--provider", metavar="ID", default="", help="With --sso: the identity provider, if there are several."
+)
 @context.everywhere
 def login(login: str | None, sso: bool, provider: str) -> None:
     """Log in as LOGIN.

@@ -31,7 +31,7 @@ def sso() -> None:
 @click.option("--existing", is_flag=True, help="Link the existing account with this login.")
 @context.writing
 def approve(applicant: str, login: str, existing: bool) -> None:
-    """Let an APPLICANT in as LOGIN.
+    """Approve an APPLICANT, whose account will be LOGIN.
 
     \b
     Example:

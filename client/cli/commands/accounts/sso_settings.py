@@ -68,11 +68,13 @@ def show() -> None:
 )
 @click.option("--name", help="The label of its sign-in button.")
 @click.option("--issuer", metavar="URL", help="Exactly as in its discovery document.")
-@click.option("--client-id", help="From the provider.")
+@click.option("--client-id", help="The client id from the provider.")
 @click.option("--secret-env", metavar="VARIABLE", help="The environment variable with the client secret.")
-@click.option("--scope", "scopes", multiple=True, help="Instead of openid, profile and email.")
-@click.option("--login-claim", help="Instead of preferred_username.")
-@click.option("--mail-claim", help="Instead of email.")
+@click.option(
+    "--scope", "scopes", multiple=True, help="A scope to request. [default: openid, profile and email]"
+)
+@click.option("--login-claim", help="The claim with the login. [default: preferred_username]")
+@click.option("--mail-claim", help="The claim with the email address. [default: email]")
 @click.option(
     "--verified-claim", help="The claim that marks the address as verified, instead of email_verified."
 )
@@ -83,7 +85,7 @@ def show() -> None:
     metavar="DOMAIN",
     help='Addresses there count as verified; "" for none.',
 )
-@click.option("--groups-claim", help="Instead of groups.")
+@click.option("--groups-claim", help="The claim with the groups. [default: groups]")
 @click.option("--admin-group", help="Its members are administrators, and others are not.")
 @click.option("--required-group", help="Users who are not in it are deactivated.")
 @click.option(
@@ -96,7 +98,7 @@ def show() -> None:
 @click.option(
     "--first-login",
     type=click.Choice(["by-registration", "create", "approve"]),
-    help="Who gets an account at once.",
+    help="Who gets an account without approval: users who could register, all, or none.",
 )
 @click.option(
     "--session-hours", type=click.IntRange(1, 720), help="Session length; then people log in again."

@@ -46,9 +46,16 @@ def token() -> None:
 @token.command()
 @click.argument("name")
 @click.option(
-    "--scope", "scopes", multiple=True, required=True, type=click.Choice(SCOPES), help="What it may do."
+    "--scope",
+    "scopes",
+    multiple=True,
+    required=True,
+    type=click.Choice(SCOPES),
+    help="A scope that the token gets.",
 )
-@click.option("--days", type=click.IntRange(1, 366), default=90, show_default=True, help="How long it works.")
+@click.option(
+    "--days", type=click.IntRange(1, 366), default=90, show_default=True, help="How many days it is valid."
+)
 @click.option("--space", "spaces", multiple=True, metavar="ID", help="Only for this space; may be repeated.")
 @_of_service
 @context.writing

@@ -57,7 +57,7 @@ def password() -> None:
 @click.group()
 @context.everywhere
 def user() -> None:
-    """Manage users. WHO is a login or an ID.
+    """Manage users. WHO is a login or an id.
 
     For administrators: deskraft login admin.
 
@@ -70,8 +70,8 @@ def user() -> None:
 
 @user.command("list")
 @click.argument("search", required=False, default="")
-@click.option("--role", type=click.Choice(["user", "admin"]), help="Only these.")
-@click.option("--blocked/--not-blocked", default=None, help="Only these.")
+@click.option("--role", type=click.Choice(["user", "admin"]), help="Only users with this role.")
+@click.option("--blocked/--not-blocked", default=None, help="Only blocked users, or only the others.")
 @context.everywhere
 def list_users(search: str, role: str | None, blocked: bool | None) -> None:
     """List all users, or those that match SEARCH.
@@ -139,7 +139,13 @@ def show_user(who: str) -> None:
 
 @user.command("bookings")
 @click.argument("who", type=completion.USER)
-@click.option("--when", type=click.Choice(["upcoming", "past"]), default="upcoming", show_default=True)
+@click.option(
+    "--when",
+    type=click.Choice(["upcoming", "past"]),
+    default="upcoming",
+    show_default=True,
+    help="Which bookings to show.",
+)
 @context.everywhere
 def list_bookings(who: str, when: str) -> None:
     """Show the bookings of WHO.
@@ -178,10 +184,10 @@ def _act(name: str, message: str, explanation: str) -> None:
 
 @user.command()
 @click.argument("who", type=completion.USER)
-@click.option("--cancel-bookings", is_flag=True, help="And cancel their future bookings.")
+@click.option("--cancel-bookings", is_flag=True, help="Also cancel their future bookings.")
 @context.writing
 def block(who: str, cancel_bookings: bool) -> None:
-    """Log WHO out everywhere and keep them out.
+    """Block WHO: end their sessions and refuse log-ins.
 
     \b
     Examples:

@@ -25,9 +25,14 @@ _ID = click.argument("assignment_id", metavar="ID")
 _FIRST = click.argument("first", type=completion.DATE)
 _LAST = click.argument("last", type=completion.DATE, required=False)
 _WHICH = click.option(
-    "--id", "assignment_id", metavar="ID", help="Which one, if you have several or act for another."
+    "--id",
+    "assignment_id",
+    metavar="ID",
+    help="Which fixed desk, if you have several or act for another user.",
 )
-_WHERE = click.option("--space", "space_id", metavar="ID", type=completion.SPACE, help="Its space.")
+_WHERE = click.option(
+    "--space", "space_id", metavar="ID", type=completion.SPACE, help="The space of the fixed desk."
+)
 
 
 @click.group()
@@ -56,7 +61,11 @@ def _weekdays(_context: click.Context, _parameter: click.Parameter, text: str) -
 @_FIRST
 @_LAST
 @click.option(
-    "--weekdays", default="", metavar="mon,tue", callback=_weekdays, help="Only these; else every day."
+    "--weekdays",
+    default="",
+    metavar="mon,tue",
+    callback=_weekdays,
+    help="Only on these weekdays. [default: every day]",
 )
 @click.option(
     "--if-affected", type=click.Choice(["keep", "cancel"]), help="What to do with conflicting bookings."
@@ -102,7 +111,7 @@ def add(
 
 @assignment.command("list")
 @click.argument("space_id", metavar="[SPACE]", type=completion.SPACE, required=False)
-@click.option("--past", is_flag=True, help="Those that have ended.")
+@click.option("--past", is_flag=True, help="List the ended ones instead.")
 @context.everywhere
 def list_(space_id: str | None, past: bool) -> None:
     """List your fixed desks, or those of SPACE.
@@ -140,7 +149,7 @@ def show(space_id: str, assignment_id: str) -> None:
 @assignment.command("end")
 @_SPACE
 @_ID
-@click.option("--after", type=completion.DATE, metavar="DATE", help="Its last day; else it ends now.")
+@click.option("--after", type=completion.DATE, metavar="DATE", help="Its last day. [default: it ends now]")
 @context.writing
 def end(space_id: str, assignment_id: str, after: str | None) -> None:
     """End a fixed desk, as staff.

@@ -312,7 +312,7 @@ def _explain(
 def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> None:
     """Cancel a booking. The seat is free again at once.
 
-    Name it by its seat, with the date if you have it several times, by its id, or by the last four or more characters of the id.
+    Give the seat, with the date if you have booked it more than once. Or give the booking's id, or its last four or more characters.
 
     \b
     Examples:
@@ -336,11 +336,15 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
 
 
 @click.command()
-@click.option("--when", type=click.Choice(["upcoming", "past"]), help="Only these. [default: both]")
+@click.option(
+    "--when",
+    type=click.Choice(["upcoming", "past"]),
+    help="Only upcoming or only past bookings. [default: both]",
+)
 @click.option(
     "--status",
     type=click.Choice(["confirmed", "cancelled", "completed", "released", "requested", "declined"]),
-    help="Only these.",
+    help="Only bookings with this status.",
 )
 @click.option(
     "--limit",
@@ -349,7 +353,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
     show_default=True,
     help="The maximum number to show.",
 )
-@click.option("--all", "everything", is_flag=True, help="All of them.")
+@click.option("--all", "everything", is_flag=True, help="Show all bookings, without a limit.")
 @click.option("--of", "login", metavar="LOGIN", help="Show the bookings of a user you can book for.")
 @context.everywhere
 def history(when: str | None, status: str | None, limit: int, everything: bool, login: str | None) -> None:

@@ -24,7 +24,12 @@ if TYPE_CHECKING:
     type=completion.DATE,
     help="With --time: the new start, local to the space.",
 )
-@click.option("--time", metavar="HH:MM", type=completion.TIME_OR_RANGE, help="With --date.")
+@click.option(
+    "--time",
+    metavar="HH:MM",
+    type=completion.TIME_OR_RANGE,
+    help="With --date: the new time, or a range such as 9-17.",
+)
 @click.option("--slots", type=click.IntRange(min=1), help="How many slots in a row.")
 @context.writing
 def move(booking_id: str, seat: str | None, date: str | None, time: str | None, slots: int | None) -> None:

@@ -50,7 +50,7 @@ LEADS = {
 @click.option(
     "--by",
     type=click.Choice(tuple(dict.fromkeys(BY + BOOKINGS_BY))),
-    help="What a row is. [default: day; without SPACE: space]",
+    help="What to group the rows by. [default: day; without SPACE: space]",
 )
 @click.option("--rooms", is_flag=True, help="Report on rooms instead of desks.")
 @click.option("--csv", "path", type=click.Path(path_type=Path), help="Write the rows to this file instead.")

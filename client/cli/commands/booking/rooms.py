@@ -128,7 +128,11 @@ def _nearest_times(places: Sequence[Alternative | RoomOffer]) -> str:
 @click.argument("date", type=completion.DATE, metavar="DATE")
 @click.argument("time", type=completion.TIME, metavar="TIME")
 @click.option(
-    "--room", "seat_id", type=completion.SEAT, metavar="ROOM", help="[default: the smallest that fits]"
+    "--room",
+    "seat_id",
+    type=completion.SEAT,
+    metavar="ROOM",
+    help="The room to book. [default: the smallest that fits]",
 )
 @click.option("--title", default="", metavar="TEXT", help="Visible to you and the people you invite.")
 @_members
@@ -379,7 +383,7 @@ def people(text: str) -> None:
 @room.command()
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.option(
-    "--empty-minutes", type=click.IntRange(0, 1440), help="A room stays empty between two bookings."
+    "--empty-minutes", type=click.IntRange(0, 1440), help="How long a room stays empty between two bookings."
 )
 @limit_options
 @context.writing

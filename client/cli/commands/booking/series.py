@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 @click.option("--reason", default="", help="Shown in the history.")
 @context.writing
 def away(first: str, last: str | None, reason: str) -> None:
-    """Cancel everything that you have from DATE to LAST.
+    """Cancel your bookings on the days from DATE to LAST.
 
     You also leave the waitlists for those days.
 
@@ -129,7 +129,7 @@ def series_book(
 
 
 @series.command("list")
-@click.option("--all", "past_too", is_flag=True, help="Also those that are over.")
+@click.option("--all", "past_too", is_flag=True, help="Include series that have ended.")
 @for_person
 @context.everywhere
 def series_list(past_too: bool, login: str | None) -> None:

@@ -111,7 +111,7 @@ def waitlist_join(
 def waitlist_show(waiting_id: str | None, login: str | None) -> None:
     """Show your waitlists and what became of them.
 
-    With WAITING, only that one, even if it is over.
+    WAITING is the id of an entry: only that one is shown, even if it has ended.
 
     \b
     Examples (both names mean the same):

@@ -213,7 +213,10 @@ def _fields(compared: Compared) -> dict[str, object]:
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT)
 @click.argument("date", metavar="YYYY-MM-DD", type=completion.DATE)
 @click.option(
-    "--as-of", "as_of", type=click.IntRange(min=0), help="As it was at this log entry. [default: now]"
+    "--as-of",
+    "as_of",
+    type=click.IntRange(min=0),
+    help="Show the seat as it was at this log index. [default: now]",
 )
 @context.everywhere
 def taken(space_id: str, seat_id: str, date: str, as_of: int | None) -> None:

@@ -41,7 +41,9 @@ def list_keys() -> None:
 
 @key.command()
 @click.option(
-    "--algorithm", type=click.Choice(("EdDSA", "HS256")), help="[default: unchanged; initially EdDSA]"
+    "--algorithm",
+    type=click.Choice(("EdDSA", "HS256")),
+    help="The signing algorithm. [default: unchanged; initially EdDSA]",
 )
 @click.option("--days", type=click.IntRange(0, 366), help="Rotate again at this age; 0: never. Initially 90.")
 @click.option("--revoke", is_flag=True, help="After a leak: refuse tokens signed by earlier keys.")

@@ -66,7 +66,13 @@ def cluster() -> None:
 
 @cluster.command()
 @click.option("--watch", is_flag=True, help="Refresh until Ctrl-C.")
-@click.option("--interval", type=click.FloatRange(0.1, 3600), default=1.0, show_default=True, help="Seconds.")
+@click.option(
+    "--interval",
+    type=click.FloatRange(0.1, 3600),
+    default=1.0,
+    show_default=True,
+    help="With --watch: seconds between refreshes.",
+)
 @context.everywhere
 def status(watch: bool, interval: float) -> None:
     """Ask every node for its role, term, indexes and digest. The leader is marked ★.

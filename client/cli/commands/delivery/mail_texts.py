@@ -81,7 +81,7 @@ def list_texts(space_id: str | None) -> None:
 @_text
 @context.writing
 def set_text(language: str, kind: str, space_id: str | None, subject: str, opening: str) -> None:
-    """Set the text of an email; without any, the default.
+    """Set the text of an email, or restore the default.
 
     \b
     Examples:

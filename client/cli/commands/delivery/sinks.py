@@ -208,7 +208,7 @@ def replay(sink_id: str, events: tuple[str, ...], every: bool) -> None:
 @sink.command()
 @_SINK
 @_EVENTS
-@click.option("--all", "every", is_flag=True, help="All of them.")
+@click.option("--all", "every", is_flag=True, help="Delete all dead letters.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 @context.writing
 def drop(sink_id: str, events: tuple[str, ...], every: bool, yes: bool) -> None:

@@ -32,7 +32,7 @@ _TYPES = click.option(
 _SPACES = click.option(
     "--space", "space_ids", multiple=True, metavar="SPACE", help="Only in this space; can be repeated."
 )
-_DESCRIPTION = click.option("--description", help="A note for people.")
+_DESCRIPTION = click.option("--description", help="What the webhook is for.")
 
 
 @webhook.command("list")
@@ -108,7 +108,11 @@ def _with_secret(made: WebhookWithSecret, message: str) -> None:
     help="URL is an incoming webhook of this chat: send lines of text.",
 )
 @click.option(
-    "--language", type=click.Choice(["en", "ru"]), default="en", show_default=True, help="With --chat."
+    "--language",
+    type=click.Choice(["en", "ru"]),
+    default="en",
+    show_default=True,
+    help="With --chat: the language of the messages.",
 )
 @context.writing
 def add(
@@ -137,12 +141,12 @@ def add(
 
 @webhook.command()
 @click.argument("webhook_id", metavar="ID", type=completion.WEBHOOK)
-@click.option("--url", help="Another address.")
+@click.option("--url", help="The new URL.")
 @_DESCRIPTION
 @_TYPES
 @_SPACES
-@click.option("--all-types", is_flag=True, help="All types again.")
-@click.option("--all-spaces", is_flag=True, help="All spaces again.")
+@click.option("--all-types", is_flag=True, help="Remove the filter by type.")
+@click.option("--all-spaces", is_flag=True, help="Remove the filter by space.")
 @context.writing
 def change(
     webhook_id: str,

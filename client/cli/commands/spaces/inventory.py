@@ -13,7 +13,11 @@ from deskraft.client.seat_lists import seat_names
 
 _space = click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 _attributes = click.option(
-    "--attribute", "attributes", type=completion.ATTRIBUTE, multiple=True, help="Can be repeated."
+    "--attribute",
+    "attributes",
+    type=completion.ATTRIBUTE,
+    multiple=True,
+    help="An attribute of the seat; can be repeated.",
 )
 
 

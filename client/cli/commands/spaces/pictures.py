@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 @click.argument(
     "file", metavar="[FILE]", required=False, type=click.Path(exists=True, dir_okay=False, path_type=Path)
 )
-@click.option("--floor", default="", metavar="NAME", help="[default: the main one]")
+@click.option("--floor", default="", metavar="NAME", help="The floor. [default: the main one]")
 @click.option(
     "--units",
     type=click.IntRange(1),

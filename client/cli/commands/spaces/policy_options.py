@@ -32,7 +32,7 @@ _NUMBERS = {
     "weekly-minutes": "Minutes per person and week.",
     "monthly-minutes": "Minutes per person and month.",
     "cancel-cutoff-minutes": "How long before the start people can still cancel.",
-    "approval-minutes": "Staff has to approve bookings, within this time.",
+    "approval-minutes": "Require approval by staff, who have this long to answer.",
 }
 
 
@@ -44,7 +44,9 @@ def limit_options(command: Command) -> Command:
         "--passes-required/--no-passes", default=None, help="Bookings spend desk days or room hours."
     )(command)
     return click.option(
-        "--one-seat-at-a-time/--many-seats-at-a-time", default=None, help="Seats per person."
+        "--one-seat-at-a-time/--many-seats-at-a-time",
+        default=None,
+        help="Forbid or allow overlapping bookings by one person.",
     )(command)
 
 

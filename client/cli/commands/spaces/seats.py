@@ -74,7 +74,13 @@ def _describing(command: AnyCommand) -> AnyCommand:
             metavar="NAME[=VALUE]",
             help="A custom field of the space; 'NAME=' removes its value.",
         ),
-        click.option("--attribute", "attributes", type=_ATTRIBUTES, multiple=True, help="Can be repeated."),
+        click.option(
+            "--attribute",
+            "attributes",
+            type=_ATTRIBUTES,
+            multiple=True,
+            help="An attribute of the seat; can be repeated.",
+        ),
         click.option("--zone", help="The part of the space it is in."),
         click.option("--label", help="The name that people see."),
     ):

@@ -137,10 +137,15 @@ def show(space_id: str) -> None:
 @click.argument("space_id", metavar="[SPACE]", required=False)
 @click.option("--name", required=True, help="The name that people see.")
 @click.option("--timezone", required=True, metavar="ZONE", help="IANA name, as Europe/Moscow.")
-@click.option("--opens", default="08:00", show_default=True, metavar="HH:MM")
-@click.option("--closes", default="22:00", show_default=True, metavar="HH:MM")
+@click.option("--opens", default="08:00", show_default=True, metavar="HH:MM", help="The opening time.")
+@click.option("--closes", default="22:00", show_default=True, metavar="HH:MM", help="The closing time.")
 @click.option(
-    "--slot", "slot_minutes", type=click.IntRange(5, 1440), default=60, show_default=True, help="Minutes."
+    "--slot",
+    "slot_minutes",
+    type=click.IntRange(5, 1440),
+    default=60,
+    show_default=True,
+    help="The length of a slot, in minutes.",
 )
 @click.option("--seats", default="", metavar="NAME,NAME…", help="The seats to begin with: ids or names.")
 @click.option(
@@ -400,7 +405,7 @@ def policy(
     "--approval-minutes",
     type=click.IntRange(0),
     default=0,
-    help="Staff has to approve bookings there, within this time.",
+    help="Require approval by staff there, who have this long to answer.",
 )
 @click.option("--passes-required", is_flag=True, help="Bookings there spend passes.")
 @click.option("--everybody", is_flag=True, help="Remove all rules of the zone.")
@@ -472,7 +477,7 @@ def anonymous(space_id: str, off: bool) -> None:
 def parts(space_id: str, given: tuple[str, ...]) -> None:
     """Set the parts of the day that can be booked as one.
 
-    Without any, there is only the whole day.
+    Without NAME=HOURS, only the whole day remains.
 
     \b
     Example:
