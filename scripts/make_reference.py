@@ -14,11 +14,13 @@ sys.path.insert(0, str(ROOT))  # for `scripts.tools`, which is not installed
 
 from scripts.tools.reference import (  # noqa: E402 - needs the path above
     api,
+    command_line,
     commands,
     events,
     limits,
     metrics,
     planted_defects,
+    python_client,
     records,
     revocation,
 )
@@ -30,6 +32,8 @@ PAGES = {
     "types.md": api.types,
     "errors.md": api.errors,
     "events.md": events.events,
+    "cli.md": command_line.command_line,
+    "client.md": python_client.python_client,
     "limits.md": limits.limits,
     "records.md": records.records,
     "commands.md": commands.commands,

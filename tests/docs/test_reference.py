@@ -1,13 +1,55 @@
 """The generated reference is current."""
 
+import re
+
+import click
 import pytest
 
+from deskraft import AsyncClient, Client
+from deskraft.console import main
 from scripts.make_reference import outdated, render
-from scripts.tools.reference.source import comment_at, find
+from scripts.tools.reference.command_line import VARIABLES, command_line, walk
+from scripts.tools.reference.python_client import namespaces, public_members
+from scripts.tools.reference.source import ROOT, comment_at, find
 
 
 def test_the_generated_pages_are_current():
     assert outdated(render()) == [], "run .venv/bin/python scripts/make_reference.py"
+
+
+def test_the_command_line_page_does_not_depend_on_the_terminal(monkeypatch):
+    pages = []
+    for columns in ("40", "200"):
+        monkeypatch.setenv("COLUMNS", columns)
+        pages.append(list(command_line()))
+    assert pages[0] == pages[1]
+
+
+def test_every_option_is_explained():
+    """A default in brackets alone does not say what the option is for."""
+    unexplained = [
+        f"{path} {param.opts[0]}"
+        for path, command in walk("deskraft", main)
+        for param in command.params
+        if isinstance(param, click.Option) and not re.sub(r"\[.*\]", "", param.help or "").strip()
+    ]
+    assert unexplained == []
+
+
+def test_every_environment_variable_of_the_command_line_is_listed():
+    files = [*(ROOT / "client").rglob("*.py"), *(ROOT / "deskraft").glob("*.py")]
+    source = "".join(file.read_text(encoding="utf-8") for file in files)
+    names = {*re.findall(r'_ENV = "(\w+)"', source), *re.findall(r'environ\.get\("(\w+)"', source)}
+    assert len(names) > 5
+    assert names <= VARIABLES.keys()
+
+
+def test_every_call_of_the_client_is_explained():
+    classes = [Client, AsyncClient, *namespaces().values()]
+    assert len(classes) > 5
+    assert [
+        name for cls in classes for name, member in public_members(cls).items() if not member.__doc__
+    ] == []
 
 
 def test_changed_missing_and_leftover_pages_are_found(tmp_path):

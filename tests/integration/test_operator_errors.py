@@ -32,7 +32,7 @@ from scripts.tools.cluster.raw import Raw, slot
 from scripts.tools.ports import free_ports
 from scripts.tools.seeds import seed_of_run
 
-FAILED, USAGE = 1, 2  # docs/reference/messages.md, "Exit codes"
+FAILED, USAGE = 1, 2  # docs/reference/generated/cli.md, "Exit codes"
 DAY = "2038-03-01"
 FLOOD = 200
 STRANGER_SECONDS = 5.0  # a handshake may take 2

@@ -61,6 +61,11 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     return "\n".join("| " + " | ".join(row) + " |" for row in [heads, ["---"] * len(heads), *cells])
 
 
+def prose(text: str) -> str:
+    """Text that was written for a terminal or a docstring, with what Markdown would swallow escaped outside code spans."""
+    return re.sub(r"`[^`]*`|[<*]", lambda match: match[0] if match[0][0] == "`" else f"\\{match[0]}", text)
+
+
 def quoted(names: Iterable[object]) -> str:
     """Names as code, separated by commas."""
     return ", ".join(f"`{name}`" for name in names)
