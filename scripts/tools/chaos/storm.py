@@ -29,6 +29,7 @@ from typing import Any, NamedTuple
 import aiohttp
 
 from scripts.tools import product
+from deskraft.client.errors import DeskraftError
 from scripts.tools.chaos import checker, recorded, records, scaled, targets
 from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import LibraryPerson, RawPerson
@@ -149,7 +150,7 @@ async def _one(at: Field, name: str, seconds: float) -> None:
     """Strike and heal. What does not heal in its time is a finding, and no reason to know nothing of the rest."""
     try:
         await FAULTS[name].strike(at, seconds)
-    except (AssertionError, TimeoutError) as error:
+    except (AssertionError, TimeoutError, DeskraftError) as error:
         at.wrong.append(f"{name} did not heal: {error}")
 
 
@@ -423,8 +424,8 @@ def main(argv: Sequence[str] | None = None) -> int:
             else "docs/operating/reliability.md is as recorded"
         )
         return 0
-    if given.check is not None:
-        return _recheck(given.check)
+    if given.judge is not None:
+        return _recheck(given.judge)
     if given.record and given.faults:
         print("scripts/chaos: a recorded run has all faults: leave out --faults", file=sys.stderr)
         return 2
@@ -475,7 +476,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     write_report(given.report, outcome, line(outcome))
     for violation in outcome.verdict.violations[:5]:
         print(violation)
-    print(f"MiB before, at the end, and after a restart: {outcome.figures['memory_mib']}")
+    held = ", ".join(f"{id_} {'/'.join(map(str, mib))}" for id_, mib in outcome.figures["memory_mib"].items())
+    print(f"MiB before, at the end, and after a restart: {held}")
     for kind, served in outcome.figures["honest"].items():
         if kind in GROUPS["heavy"]:
             quiet_ms = outcome.figures["in_quiet"]["p99_ms"]
