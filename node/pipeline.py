@@ -45,7 +45,7 @@ from deskraft.node.raft.erased_entries import settled_ms
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.sequences import OnJournal, OnThread, Pause, Sequence, Work
-from deskraft.node.snapshot_transfer import SnapshotFetcher, SnapshotSender
+from deskraft.node.snapshot_transfer import SnapshotFetcher, SnapshotSender, backlog_indexes
 from deskraft.node.storage import data_directory, snapshot_files
 from deskraft.node.storage.disk import Disk
 from deskraft.node.storage.disk_space import MEASURE_SECONDS, DiskSpace, Measured
@@ -171,6 +171,7 @@ class Pipeline:
         self._preparing = False  # the journal's next segment
         # The snapshots beyond the last two that peers were fetching when we last looked; after a start, whatever is there.
         self._held = set(map(snapshot_files.index_of, snapshot_files.published(disk)[: -snapshot_files.KEPT]))
+        self._trim_index = 0  # to which the log is trimmed once no peer needs it; 0: it has been
         self._alarm = ""
         self.snapshot_index = opened.head.last_index if opened.head else 0
         self._journal_bytes_at_snapshot = opened.log.size_bytes
@@ -413,6 +414,8 @@ class Pipeline:
             if not self._held <= held:
                 self._port.run(self._drop_unheld(held))
             self._held = held
+        if self._trim_index and not self._writing and self._needed_index(core) == self._trim_index:
+            self._trim(core, self._trim_index)
         if core.guard.needs_snapshot:
             self.sender.tick(core, self._monotonic())
             if not self.snapshot_index:
@@ -519,8 +522,18 @@ class Pipeline:
             yield OnThread(lambda: data_directory.drop_old_snapshots(self._disk, held))
         yield OnJournal((lambda: self._purge(purges_ms)) if purge else (lambda: self._drop_old(held)))
         # A cluster at rest forgets by another snapshot of the same index, which needs the entry before it.
-        core.trim(min([index - 1 if self.erasure_tracker.is_pending(core.state) else index, *held]))
+        self._trim_index = index - 1 if self.erasure_tracker.is_pending(core.state) else index
+        self._trim(core, self._trim_index if purge else self._needed_index(core))
         self._port.note(f"snapshot at entry {index} written")
+
+    def _needed_index(self, core: Core) -> int:
+        """How far the log can be trimmed without forcing another snapshot on a peer that is catching up."""
+        return min([self._trim_index, *self._held, *backlog_indexes(core)])
+
+    def _trim(self, core: Core, index: int) -> None:
+        core.trim(index)
+        if index == self._trim_index:
+            self._trim_index = 0
 
     def _hash_state(self, core: Core, view: FrozenState) -> Sequence:
         """Walk the rows for a comparison with the other members. A core that was replaced meanwhile has no use for it."""
@@ -603,6 +616,7 @@ class Pipeline:
             self.core = self._port.make_core(journal, state, head)
             self.core.inherit(old)
             old.retire()
+            self._trim_index = 0
             self.snapshots_installed += 1
             self._port.installed()
             self._port.note(f"installed the leader's snapshot at entry {head.last_index}")

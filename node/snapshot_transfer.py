@@ -6,7 +6,8 @@ link carries in about WINDOW_SECONDS: more would hold up heartbeats, and a slow 
 On a fast link MAX_BYTES_PER_SECOND is the limit.
 
 What a peer is fetching stays what it is offered, and is held: its file is not removed and the log behind it is not trimmed (within bounds), or
-a peer that is slower than two snapshots of ours would restart for ever. The receiver verifies the file whole, replaces its own journal and
+a peer that is slower than two snapshots of ours would restart for ever. The log that a connected peer is being sent is held too, or each
+snapshot of ours would force one more on it. The receiver verifies the file whole, replaces its own journal and
 state by it (`node.pipeline.Pipeline._install`), and confirms by requesting the end-of-file offset.
 
 Another leader has snapshots of other indexes, so after a change of leaders a transfer begins anew; if it happens to have the same one, the
@@ -16,7 +17,7 @@ bytes are the same and it goes on. A receiver that restarts begins anew as well.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from deskraft.node.raft.core import Core
@@ -37,9 +38,22 @@ BURST_SECONDS = 0.002
 OFFER_AGAIN_SECONDS = 1.0
 MAX_OFFER_AGAIN_SECONDS = 16.0
 HOLD_SECONDS = 300.0  # since a peer last asked for a chunk: the longest cut, and the longest installation, that needs no new beginning
-# Of the log, kept in memory behind what is being fetched.
+# Of the log, kept in memory for a peer that is catching up.
 MAX_HELD_ENTRIES = 200_000
 MAX_HELD_BYTES = 256 << 20  # beyond it: a member that fetches too slowly starts over with a newer snapshot
+
+
+def _within_limits(core: Core, indexes: Iterable[int]) -> set[int]:
+    """Those from which the log may be kept in memory."""
+    if core.journal.size_bytes > MAX_HELD_BYTES:
+        return set()
+    return {index for index in indexes if index >= core.applied_index - MAX_HELD_ENTRIES}
+
+
+def backlog_indexes(core: Core) -> set[int]:
+    """For each connected peer that this leader is sending a backlog, the entry after which it continues."""
+    next_indexes = map(core.guard.backlog_index, core.linked if core.guard.leading else ())
+    return _within_limits(core, (index - 1 for index in next_indexes if index > core.journal.first_index))
 
 
 class _Fetch:
@@ -116,11 +130,7 @@ class SnapshotSender:
             for peer_id, fetch in self._fetches.items()
             if peer_id in core.guard.needs_snapshot and now - fetch.wanted_at < HOLD_SECONDS
         }
-        if core.journal.size_bytes > MAX_HELD_BYTES:
-            return set()
-        oldest = core.applied_index - MAX_HELD_ENTRIES
-        indexes = {snapshot_files.index_of(fetch.name) for fetch in self._fetches.values()}
-        return {index for index in indexes if index >= oldest}
+        return _within_limits(core, (snapshot_files.index_of(fetch.name) for fetch in self._fetches.values()))
 
     def _name_for(self, core: Core, peer_id: str, names: list[str]) -> str:
         """The snapshot that the peer is already fetching, if our log continues from it; else the newest."""

@@ -849,8 +849,7 @@ class Core:
 
     def snapshot_shipped(self, peer_id: str, index: int) -> None:
         """The peer has everything through `index` from a snapshot (or had it already): entries can follow."""
-        self.guard.needs_snapshot.discard(peer_id)
-        self.guard.engine.acknowledge(peer_id, index + 1, reset=True, success=False)
+        self.guard.snapshot_shipped(peer_id, index)
         self.elections.sync_visible_peers()
 
     def log_budget_bytes(self) -> int:

@@ -142,6 +142,20 @@ class Guard:
         """On the leader: the highest index known to be on that follower's disk."""
         return self._progress_of(peer_id).match_index
 
+    def backlog_index(self, peer_id: str) -> int:
+        """On the leader: the entry from which that follower is being sent a backlog; 0 when it has none, or needs a snapshot first."""
+        return 0 if peer_id in self.needs_snapshot else self._progress_of(peer_id).throttle.next_index
+
+    def snapshot_shipped(self, peer_id: str, index: int) -> None:
+        """The peer has everything through `index`: its backlog continues behind it."""
+        self.needs_snapshot.discard(peer_id)
+        throttle = self._progress_of(peer_id).throttle
+        if index < self.journal.last_index:
+            throttle.restart_from(index + 1, self._monotonic())
+        else:
+            throttle.next_index = 0
+        self.engine.acknowledge(peer_id, index + 1, reset=True, success=False)
+
     def _progress_of(self, peer_id: str) -> _PeerProgress:
         progress = self._progress.get(peer_id)
         if progress is None:
@@ -166,6 +180,7 @@ class Guard:
             for progress in self._progress.values():
                 progress.answered(progress.sequence)
                 progress.match_index = 0
+                progress.throttle = BacklogThrottle()
                 progress.rewind_sequence = progress.sequence + 1
         self._on_state(old, new)
 
@@ -195,6 +210,7 @@ class Guard:
         if "serialized" in message:
             # F11 (and F3): never sent. The follower is behind the start of our log and gets a snapshot by our own channel.
             self.needs_snapshot.add(peer_id)
+            self._progress_of(peer_id).throttle.restart_from(self.journal.first_index, self._monotonic())
             self.engine.hide(peer_id)
             return
         if "transmission" in message:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from deskraft.node import snapshot_transfer
 from deskraft.node.raft import backlog_throttle
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import guards as guard_module
@@ -178,7 +179,83 @@ def test_a_short_log_is_sent_no_faster_than_needed(
 ) -> None:
     monkeypatch.setattr(backlog_throttle, "BACKLOG_BYTES_PER_SECOND", 10 * RATE)
     monkeypatch.setattr(backlog_throttle, "MIN_BYTES_PER_SECOND", RATE // 10)
-    assert 0.5 < write_until_caught_up(*throttled, 10) / backlog_throttle.WHOLE_LOG_SECONDS < 1.5
+    assert 0.5 < write_until_caught_up(*throttled, 10) / backlog_throttle.CATCH_UP_SECONDS < 1.5
+
+
+def write_for(table: Table, seconds: float) -> None:
+    until = table.now + seconds
+    while table.now < until:
+        number = table.rng.getrandbits(40)
+        table.execute("n1", number, register(f"u{number}"))
+        table.run(0.05)
+
+
+@pytest.fixture
+def trims_closely(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(core_module, "TRIM_BEHIND_ENTRIES", 3)
+
+
+def return_to_a_snapshot(table: Table, leader: Core) -> None:
+    """The follower needs the leader's snapshot, and then as much log as `behind` leaves."""
+    table.crash("n3")
+    table.nodes["n1"].snapshot()
+    for number in range(2_000, 2_000 + ENTRIES):
+        table.execute("n1", number, register(f"u{number}", "x" * ENTRY))
+    assert leader.journal.first_index > ENTRIES / 2
+    table.restart("n3")
+
+
+@pytest.mark.usefixtures("trims_closely")
+@pytest.mark.parametrize("installs", [0, 1])
+def test_the_leaders_snapshots_force_none_on_a_throttled_follower(
+    throttled: tuple[Table, Core, Core], installs: int
+) -> None:
+    """The log that it lacks is kept, and is trimmed as soon as it has been sent."""
+    table, leader, _ = throttled
+    if installs:
+        return_to_a_snapshot(table, leader)
+    for _ in range(2):
+        write_for(table, 1.0)
+        table.nodes["n1"].snapshot()
+    snapshot_index = leader.applied_index
+    write_until_caught_up(table, leader, table.core("n3"), 10)
+    assert table.nodes["n3"].installs == installs
+    assert leader.journal.first_index == snapshot_index - 3
+
+
+@pytest.mark.usefixtures("trims_closely")
+@pytest.mark.parametrize("why", ["down", "too many bytes", "too many entries"])
+def test_a_backlog_is_not_kept_without_limit(
+    throttled: tuple[Table, Core, Core], monkeypatch: pytest.MonkeyPatch, why: str
+) -> None:
+    table, leader, _ = throttled
+    write_for(table, 0.5)
+    table.nodes["n1"].snapshot()
+    assert leader.journal.first_index < ENTRIES / 2
+    if why == "down":
+        table.crash("n3")
+    else:
+        monkeypatch.setattr(snapshot_transfer, "MAX_HELD_BYTES" if "bytes" in why else "MAX_HELD_ENTRIES", 10)
+    table.run(0.05)
+    assert leader.journal.first_index > ENTRIES
+
+
+@pytest.mark.usefixtures("trims_closely")
+def test_the_time_for_a_snapshot_counts_towards_the_catch_up(
+    throttled: tuple[Table, Core, Core], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The log behind it does not get the whole time again."""
+    monkeypatch.setattr(backlog_throttle, "BACKLOG_BYTES_PER_SECOND", 10 * RATE)
+    monkeypatch.setattr(backlog_throttle, "MIN_BYTES_PER_SECOND", RATE // 10)
+    table, leader, _ = throttled
+    return_to_a_snapshot(table, leader)
+    began = table.now
+    table.hold = lambda _a, _b, message: isinstance(message, m.SnapshotOffer)
+    write_for(table, 6.5)
+    table.hold = lambda _a, _b, _message: False
+    assert table.run(1.0, lambda: table.nodes["n3"].installs == 1)
+    write_until_caught_up(table, leader, table.core("n3"), 10)
+    assert 10 < table.now - began < 13
 
 
 def test_small_entries_are_paced_by_their_number() -> None:
