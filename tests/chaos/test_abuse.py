@@ -25,8 +25,10 @@ def test_less_than_999_of_1000_is_told() -> None:
     two_failed = honest([SILENT._replace(began=106.0), LATER._replace(began=105.0), *served], [abuse])
     assert not two_failed["hash-flood"].enough
     result = two_failed["hash-flood"].complaint("hash-flood")
-    assert result.startswith("hash-flood: honest people were served 99.80% of 1001 requests: ")
-    assert "'log in: 429 overloaded': 1" in result and "'look: no answer': 1" in result
+    assert result == (
+        "hash-flood: only 99.80% of the other clients' 1001 requests were served; "
+        "failed: log in: 429 overloaded (1), look: no answer (1)"
+    )
 
 
 def test_what_another_fault_did_is_not_blamed_on_the_abuse() -> None:

@@ -200,13 +200,9 @@ class Auditor(RawPerson):
     async def again(self, node: str, path: str, body: dict[str, object], key: str) -> str:
         """The status that a key is answered with now."""
         response = await self._request("again", node, "POST", path, body, key)
-        return (
-            "no answer"
-            if response is None
-            else str(response.status)
-            if response.status < 500
-            else f"{response.status} {response.body}"
-        )
+        if response is None:
+            return "no answer"
+        return str(response.status if response.status < 500 else response)
 
 
 def check_client_history(operations: Sequence[Operation]) -> Verdict:
@@ -330,7 +326,8 @@ class Served:
 
     def complaint(self, kind: str) -> str:
         """What is wrong when it is not enough."""
-        return f"{kind}: honest people were served {self.share:.2%} of {self.asked} requests: {dict(self.failed.most_common(5))}"
+        failures = ", ".join(f"{what} ({count})" for what, count in self.failed.most_common(5))
+        return f"{kind}: only {self.share:.2%} of the other clients' {self.asked} requests were served; failed: {failures}"
 
     def figures(self) -> dict[str, Any]:
         """For the report."""

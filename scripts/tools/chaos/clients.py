@@ -95,8 +95,10 @@ class RawPerson(Person):
         self.user_id, self._token = account.user_id, account.token
         await self._list()
         response = await self._write("cancel again", f"/api/v1/bookings/{account.cancelled}/cancel", {})
-        if response is not None and (response.status, response.body["status"]) != (200, "cancelled"):
-            self.storm.diary.strange.append(f"cancelling {account.cancelled} again: {response.body}")
+        if response is not None and (response.status, response.body.get("status")) != (200, "cancelled"):
+            self.storm.diary.strange.append(
+                f"cancelling {account.cancelled} again was answered with {response}"
+            )
         self.storm.diary.looks_back += 1
         self.user_id, self._token = own
 
@@ -139,7 +141,9 @@ class RawPerson(Person):
         """Log time is the median of the members' clocks, so it never runs ahead of the right one, whatever one of them shows."""
         ahead_seconds = datetime.fromisoformat(booking["created_at"]).timestamp() - time.time()
         if ahead_seconds > STAMP_AHEAD_SECONDS:
-            self.storm.diary.strange.append(f"log time is {ahead_seconds:.1f} s ahead: {booking}")
+            self.storm.diary.strange.append(
+                f"booking {booking['id']} is stamped {ahead_seconds:.1f} s ahead of the clock"
+            )
 
     async def cancel(self, booking: str) -> Made | No | None:
         made = self._made(await self._write("cancel", f"/api/v1/bookings/{booking}/cancel", {}))
@@ -244,9 +248,7 @@ class RawPerson(Person):
             code == "no-room" and kind in GROWING and self.storm.short_of_disk_space()
         )
         if response is not None and response.status >= 500 and not allowed:
-            self.storm.diary.strange.append(
-                f"{node} answered {method} {path} with {response.status} {response.body}"
-            )
+            self.storm.diary.strange.append(f"{node} answered {method} {path} with {response}")
         if up and self.storm.up(node):  # a dead node owes no answer
             status = 0 if response is None else response.status
             final = response is not None and (response.status < 500 or code == "no-room")
@@ -269,6 +271,10 @@ class RawResponse:
         if self.status < 400 or not isinstance(self.body, dict):
             return ""
         return str(self.body.get("type", "")).rpartition(":")[2]
+
+    def __str__(self) -> str:
+        """For violations: the status, and a problem's code and title."""
+        return f"{self.status} {self.code} ({self.body.get('title', '')})" if self.code else str(self.status)
 
 
 class LibraryPerson(Person):

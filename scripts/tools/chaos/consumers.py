@@ -59,6 +59,9 @@ class Event(NamedTuple):
         index, _, position = self.id.partition(".")
         return int(index), int(position)
 
+    def __str__(self) -> str:
+        return f"event {self.id} ({self.type} of {self.subject})"
+
 
 class Receiver:
     """The process that receives webhooks, and its file."""

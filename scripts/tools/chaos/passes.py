@@ -40,7 +40,10 @@ def complaints(
         f"paid for other than the {len(days)} days that are booked": balance["spent"] == len(days),
         f"were not granted {least} to {most} times": least <= balance["granted"] <= most,
     }
-    return [f"the passes {fault}: {dict(balance)}" for fault, holds in rules.items() if not holds]
+    totals = ", ".join(
+        f"{name} {balance[name]}" for name in ("granted", "corrected", "spent", "expired", "balance")
+    )
+    return [f"the passes {fault}: {totals}, in lots {left}" for fault, holds in rules.items() if not holds]
 
 
 class PassLoad:

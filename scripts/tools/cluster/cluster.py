@@ -416,7 +416,10 @@ class ProcessCluster:
             by_index: dict[int, set[str]] = {}
             for response in seen.values():
                 by_index.setdefault(response.applied_index, set()).add(response.digest)
-            assert all(len(digests) == 1 for digests in by_index.values()), f"digests differ: {seen}"
+            assert all(len(digests) == 1 for digests in by_index.values()), "digests differ: " + ", ".join(
+                f"{node_id} has {status.digest} at entry {status.applied_index}"
+                for node_id, status in seen.items()
+            )
             if len(seen) < len(running) or len(by_index) != 1:
                 return False
             ((index, (digest,)),) = by_index.items()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence
+from operator import sub
 from pathlib import Path
 
 import msgspec
@@ -19,6 +20,7 @@ from deskraft.node.raft.membership import Introduction, Verdict
 from deskraft.node.raft.messages import Forward, encode
 from deskraft.node.raft.proposals import MAX_COMMAND_BYTES
 from deskraft.node.storage.data_directory import DiskIdentity
+from deskraft.node.storage.wal import SEGMENT_BYTES
 from deskraft.node.transport.mesh import Mesh, parse_address
 from scripts.tools.chaos.faults.field import Field, Return, again
 from scripts.tools.cluster.cluster import NodeProcess
@@ -62,7 +64,10 @@ async def write_backlog(
     leader: Callable[[], str | None],
     batch: Sequence[bytes] = (COMMAND,) * 4,
 ) -> None:
-    """Speak for the dead member: forward commands to whoever leads, which finds them malformed when they are in the log."""
+    """Speak for the dead member: forward commands to whoever leads, which finds them malformed when they are in the log.
+
+    Ends when a journal has grown by BACKLOG_BYTES. What was sent says less, since a busy leader refuses commands.
+    """
     identity = msgspec.json.decode((data_dir / "identity.json").read_bytes(), type=DiskIdentity)
     introduction = Introduction(node_id, identity.incarnation, "", 0, "127.0.0.1:1", program=PROGRAM)
     linked: set[str] = set()
@@ -83,16 +88,25 @@ async def write_backlog(
     mesh.set_peers({id_: address for id_, raft in others.items() if (address := parse_address(raft))})
     await mesh.start()
     try:
-        written = 0
-        async with asyncio.timeout(WRITTEN_SECONDS):
-            while written < BACKLOG_BYTES:
-                if (leader_id := leader()) in linked:
-                    mesh.send(leader_id, encode(Forward(list(range(1, len(batch) + 1)), list(batch))))
-                    mesh.flush()
-                    written += sum(map(len, batch))
-                await asyncio.sleep(sum(map(len, batch)) / BYTES_PER_SECOND)
+        folders = [data_dir.with_name(id_) for id_ in others]
+        before = [_filled_bytes(folder) + SEGMENT_BYTES for folder in folders]
+        give_up_at = time.monotonic() + WRITTEN_SECONDS
+        while (written := max(map(sub, map(_filled_bytes, folders), before))) < BACKLOG_BYTES:
+            if time.monotonic() > give_up_at:
+                raise TimeoutError(
+                    f"the log grew by only {max(0, written) >> 20} MiB in {WRITTEN_SECONDS:.0f} s"
+                )
+            if (leader_id := leader()) in linked:
+                mesh.send(leader_id, encode(Forward(list(range(1, len(batch) + 1)), list(batch))))
+                mesh.flush()
+            await asyncio.sleep(sum(map(len, batch)) / BYTES_PER_SECOND)
     finally:
         await mesh.close()
+
+
+def _filled_bytes(data_dir: Path) -> int:
+    """The size of all journal segments that this member has ever begun."""
+    return SEGMENT_BYTES * max(int(path.stem.partition("-")[2]) for path in data_dir.glob("journal-*.seg"))
 
 
 async def _caught_up(at: Field, node: NodeProcess) -> None:

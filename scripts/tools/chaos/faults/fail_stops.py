@@ -21,7 +21,7 @@ def check_end(at: Field, node: NodeProcess, kind: str, expected: re.Pattern[str]
     lines = [line for line in node.last_run() if line.startswith(LINE)]
     if node.exit_status != FAILED or len(lines) != 1 or not expected.search(lines[0]):
         at.wrong.append(
-            f"{kind}: {node.id} ended with status {node.exit_status}, saying {lines}: {node.tail(8)}"
+            f"{kind}: {node.id} ended with status {node.exit_status} and {len(lines)} exit messages, not as expected: {node.tail(8)}"
         )
 
 

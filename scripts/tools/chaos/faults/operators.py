@@ -17,7 +17,14 @@ from scripts.tools.chaos.faults.field import READY_SECONDS, Field, again
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess
 
 RETRY_SECONDS = 0.2
-TRANSIENT = ("change-pending", "not-caught-up", "no-transfer", "member-alive", "would-lose-quorum")
+TRANSIENT = (
+    "change-pending",
+    "not-caught-up",
+    "no-transfer",
+    "member-alive",
+    "would-lose-quorum",
+    "overloaded",
+)
 T = TypeVar("T")
 
 
