@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from scripts.tools.chaos import checker, records
+from scripts.tools.chaos import records
 from scripts.tools.chaos.faults import FAULTS
 from scripts.tools.chaos.report import write_report
-from scripts.tools.chaos.storm import Outcome, Plan, line, run
+from scripts.tools.chaos.storm import Outcome, Plan, line, main, run
 from scripts.tools.seeds import seed_of_run
 
 pytestmark = [pytest.mark.alone, pytest.mark.timeout(400)]
@@ -86,5 +86,5 @@ def _storm(plan: Plan, tmp_path: Path) -> Outcome:
     records.write(path, outcome.diary.operations)
     again = records.read(path)
     assert again == outcome.diary.operations, "a history comes back from its file as it was"
-    assert checker.check_client_history(again).ok
+    assert main(["--judge", str(path)]) == 0
     return outcome

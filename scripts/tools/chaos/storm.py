@@ -28,8 +28,8 @@ from typing import Any, NamedTuple
 
 import aiohttp
 
-from scripts.tools import product
 from deskraft.client.errors import DeskraftError
+from scripts.tools import product
 from scripts.tools.chaos import checker, recorded, records, scaled, targets
 from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import LibraryPerson, RawPerson
