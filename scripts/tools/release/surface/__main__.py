@@ -47,13 +47,19 @@ class Program:
         return [sys.executable, "-P", "-c", code]
 
     def find(self, name: str, definition: str, *folders: str) -> Any:
-        """An internal name, from the one module in `folders` with a line that begins with `definition`. Modules may move."""
-        (path,) = (
+        """An internal name, from the one module in `folders` with a line that begins with `definition`. Modules may move.
+
+        Raises LookupError unless there is exactly one such module.
+        """
+        paths = [
             path.relative_to(self.source)
             for folder in folders
             for path in (self.source / folder).rglob("*.py")
             if f"\n{definition}" in path.read_text(encoding="utf-8")
-        )
+        ]
+        if len(paths) != 1:
+            raise LookupError(f"{len(paths)} modules of {self.source} have `{definition}`")
+        (path,) = paths
         package = "deskraft." if (self.source / "deskraft" / path.parts[0]).exists() else ""
         return self._load(package + _module_name(path), name)
 
@@ -83,9 +89,11 @@ def _module_name(path: Path) -> str:
 
 
 def _events(program: Program) -> dict[str, list[Any]]:
-    to_public_event, cloud_event = (
-        program.find(name, f"def {name}(", "node") for name in ("to_public_event", "cloud_event")
-    )
+    try:
+        to_public_event = program.find("to_public_event", "def to_public_event(", "node")
+    except LookupError:  # releases up to 0.3.0
+        to_public_event = program.find("story_of", "def story_of(", "node")
+    cloud_event = program.find("cloud_event", "def cloud_event(", "node")
     public_events = [
         to_public_event(event) for event in program.find("EVERY_EVENT", "EVERY_EVENT", "scripts", "tests")
     ]
