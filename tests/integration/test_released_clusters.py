@@ -26,6 +26,8 @@ async def changed(call, reads):
         if before.path == "/admin/audit":  # newest first; an upgrade or a restore adds records
             now["items"] = now["items"][-len(before.answer["items"]) :]
         then = before.answer
+        if before.path == "/me/inbox":  # every election advances the log
+            now["index"] = then["index"]
         if before.path.endswith(".ics"):  # those releases wrongly showed a desk's owner as busy
             then, now = (
                 [line for line in lines if not line.startswith(BUSY_STATUS)] for lines in (then, now)

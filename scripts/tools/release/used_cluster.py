@@ -62,6 +62,10 @@ READS_SINCE_3 = {
     "bob": ("/me/passes", "/me/visibility", "/bookings/{meeting}", "/spaces/loft/people?date={day1}"),
     ADMIN_LOGIN: ("/admin/spaces/loft", "/admin/passes", "/admin/passes/ledger", "/spaces/loft/assignments", "/spaces/loft/day?date={day1}"),
 }
+READS_SINCE_4 = {
+    "ada": ("/series/{meetings}", "/bookings/{last_meeting}/refund", "/me/inbox"),
+    "bob": ("/me/directory", "/invitees?search=ad"),
+}
 LOFT = {
     "id": "loft", "name": "Loft", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 30,
     "seats": [{"id": "L1"}, {"id": "L2"}],
@@ -219,9 +223,11 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
     totp_secret = await _use_version_2(call, clock) if rules >= 2 else ""
     if rules >= 3:
         await _use_version_3(call, clock, names)
+    if rules >= 4:
+        await _use_version_4(call, clock, names)
     wanted = [
         (user, path.format_map(names))
-        for reads in (READS, READS_SINCE_2, READS_SINCE_3)[:rules]
+        for reads in (READS, READS_SINCE_2, READS_SINCE_3, READS_SINCE_4)[:rules]
         for user, paths in reads.items()
         for path in paths
     ]
@@ -238,6 +244,9 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
         await call.post("bob", f"/bookings/{names['meeting']}/attendees/decline")
         await call.post("ada", f"/bookings/{names['paid']}/cancel")
         await call.post("ada", f"{names['assignment']}/release", {"first": names["day3"]})
+    if rules >= 4:
+        await call.post("bob", f"/bookings/{names['last_meeting']}/attendees/decline", {"series": True})
+        await call.post("", "/auth/invitation/accept", {"code": names["invitation"], "password": PASSWORD})
     last = _place(clock, "A9", 4)
     await call.post("ada", "/bookings", last, key="last")
     reads = [await call.read(user, path) for user, path in wanted]
@@ -342,3 +351,22 @@ async def _use_version_3(call: Caller, clock: Clock, names: dict[str, str]) -> N
     table = f"seat_id,starts_at,ends_at,login\nL2,{past} 10:00,{past} 12:00,ada\n"
     history = {"what": "bookings", "space_id": "loft", "history": True, "csv": table}
     await call.post(ADMIN_LOGIN, "/admin/import", history)
+
+
+async def _use_version_4(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    await call.post(ADMIN_LOGIN, "/admin/settings", {"directory": "everyone"}, "PATCH")
+    await call.post("bob", "/me/directory", {"listed": False}, "PUT")
+    staff = "First name,Last name,Email,Team\nJo,March,jo@example.org,Research\n"
+    await call.post(ADMIN_LOGIN, "/admin/import", {"what": "people", "csv": staff})
+    invited = await call.post(ADMIN_LOGIN, "/admin/invitations/people", {"by_mail": False})
+    names["invitation"] = invited["items"][0]["code"]
+    valid_until = (clock.now() + timedelta(days=30)).date().isoformat()
+    hours = {"user_id": names["ada"], "unit": "room_hour", "amount": 4, "valid_until": valid_until}
+    await call.post(ADMIN_LOGIN, "/admin/passes", hours)
+    weekly = _place(clock, "M1", 2, 14, "loft") | {"rrule": "FREQ=WEEKLY;COUNT=3", "subject": "Review"}
+    names["meetings"] = (await call.post("ada", "/series", weekly))["id"]
+    change = {"subject": "Retrospective", "attendees": [{"user_id": names["bob"]}]}
+    changed = await call.post("ada", f"/series/{names['meetings']}", change, "PATCH")
+    names["last_meeting"] = changed["items"][-1]["id"]
+    inbox = await call.read("ada", "/me/inbox")
+    await call.post("ada", "/me/inbox/read", {"index": inbox.answer["index"]})
