@@ -351,8 +351,10 @@ def test_a_received_snapshot_is_checked_before_it_counts(snapshot_bytes: bytes) 
 
 # Snapshots: crashes.
 
+CRASH_SEEDS = [0, 1, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(2, 6))]
 
-@pytest.mark.parametrize("seed", range(6))
+
+@pytest.mark.parametrize("seed", CRASH_SEEDS)
 def test_a_crash_while_a_snapshot_is_written_and_old_ones_go(seed: int) -> None:
     """At each system call of writing, publishing and dropping: the state and the whole log are there again."""
     for call in range(60):
@@ -382,7 +384,7 @@ def test_a_crash_while_a_snapshot_is_written_and_old_ones_go(seed: int) -> None:
     pytest.fail("it never finished")
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", CRASH_SEEDS)
 def test_a_crash_while_everything_older_is_forgotten(seed: int) -> None:
     """At each system call: the same log behind the newest snapshot, with term and vote; and at the end nothing else."""
     for call in range(80):
@@ -415,7 +417,7 @@ def test_a_crash_while_everything_older_is_forgotten(seed: int) -> None:
     pytest.fail("it never finished")
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", CRASH_SEEDS)
 def test_a_crash_while_the_leaders_snapshot_is_installed(seed: int) -> None:
     """At each system call: the log is the old one, whole, or the snapshot; and the vote of a term is never given back."""
     source = reopened(other := SimDisk(random.Random(2)))

@@ -87,7 +87,7 @@ def budgets(seed):
     return (40, 150, 400)[seed % 3 :: -1]
 
 
-SEEDS = [0, 1, 2, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(3, 30))]
+SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(1, 30))]
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -31,14 +31,17 @@ LIMITS = [
 FEW = settings(
     max_examples=6, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
 )
+GROUPS = 20
+TOGETHER = [pytest.param(LIMITS[first::GROUPS], id=f"group {first}") for first in range(GROUPS)]
+ALONE = [pytest.param([name], id=name.rpartition(".")[2], marks=pytest.mark.nightly) for name in LIMITS]
 
 
-@pytest.mark.parametrize("name", LIMITS, ids=lambda name: name.rpartition(".")[2])
-def test_a_limit_may_be_tiny(name: str) -> None:
+@pytest.mark.parametrize("names", TOGETHER + ALONE)
+def test_a_limit_may_be_tiny(names: list[str]) -> None:
     @FEW
     @given(logs(), st.sampled_from(SIZES))
     def holds(batches: list[Batch], size: int) -> None:
-        _check({name: size}, batches)
+        _check(dict.fromkeys(names, size), batches)
 
     holds()
 
