@@ -82,7 +82,7 @@ STEPS = (
     Step("", 0, "GET", "/api/v1/me/directory", user="eve"),
     Step("", 0, "GET", "/api/v1/me/inbox", user="bob"),
     Step("", 0, "POST", "/api/v1/me/inbox/read", {"index": 1}, "bob", expect=204),
-    Step("", 0, "POST", "/api/v1/admin/import", {"what": "people", "csv": "login,email\njo,jo@example.org\n"}, "admin"),
+    Step("", 0, "POST", "/api/v1/admin/import", {"what": "people", "csv": "login,email\nmarch,march@example.org\n"}, "admin"),
     Step("", 0, "POST", "/api/v1/admin/invitations/people", {"by_mail": False}, "admin",
          keep={"personal_code": lambda answer, _: str(answer["items"][0]["code"])}),
     Step("", 0, "POST", "/api/v1/auth/invitation/check", {"code": "{personal_code}"}),

@@ -356,7 +356,7 @@ async def _use_version_3(call: Caller, clock: Clock, names: dict[str, str]) -> N
 async def _use_version_4(call: Caller, clock: Clock, names: dict[str, str]) -> None:
     await call.post(ADMIN_LOGIN, "/admin/settings", {"directory": "everyone"}, "PATCH")
     await call.post("bob", "/me/directory", {"listed": False}, "PUT")
-    staff = "First name,Last name,Email,Team\nJo,March,jo@example.org,Research\n"
+    staff = "First name,Last name,Email,Team\nJo,March,march@example.org,Research\n"
     await call.post(ADMIN_LOGIN, "/admin/import", {"what": "people", "csv": staff})
     invited = await call.post(ADMIN_LOGIN, "/admin/invitations/people", {"by_mail": False})
     names["invitation"] = invited["items"][0]["code"]
