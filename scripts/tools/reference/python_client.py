@@ -96,7 +96,7 @@ class _Types:
 def _calls(prefix: str, members: dict[str, Any], types: _Types) -> Iterator[str]:
     yield ", ".join(f"[{name}](#{prefix.replace('.', '')}{name})" for name in members)
     for name, member in members.items():
-        function = member.fget if isinstance(member, property) else member
+        function: Any = member.fget if isinstance(member, property) else member
         call = ":" if isinstance(member, property) else f"({_parameters(function)}) ->"
         signature = f"{name}{call} {_returned(function)}"
         yield f"### {prefix}{name}"
@@ -105,7 +105,7 @@ def _calls(prefix: str, members: dict[str, Any], types: _Types) -> Iterator[str]
         yield types.links(signature, function.__module__)
 
 
-def _fields(cls: type) -> list[str]:
+def _fields(cls: Any) -> list[str]:
     annotations = inspect.get_annotations(cls)
     if not issubclass(cls, msgspec.Struct):
         defaults = {
