@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import inspect
 import re
 import time
 from collections.abc import AsyncIterator
@@ -33,6 +34,8 @@ from deskraft.client.models import Session, Wish
 from deskraft.client.passes import BlockingPasses, Passes
 from deskraft.client.rooms import BlockingRooms, Rooms
 from deskraft.console import main
+from scripts.tools.reference.command_line import walk
+from scripts.tools.reference.python_client import namespaces
 from tests.client.fake import FakeNode, fake_node
 
 STARTS = datetime(2026, 12, 1, 7, tzinfo=UTC)
@@ -422,6 +425,24 @@ def test_the_command_line_has_them_all(words: str) -> None:
         command = command.get_command(context, word)
     assert command is not None, words
     assert command.help, words
+
+
+def test_every_command_that_writes_takes_the_key_that_its_error_suggests() -> None:
+    """After an unknown outcome, a command advises `--key`. A log-in is simply repeated."""
+    commands = dict(walk("deskraft", main))
+    classes = {"": _async_client.Client, **namespaces()}
+    writing = set()
+    for row in METHODS.values():
+        group, _, name = row.method.rpartition(".")
+        key = inspect.signature(getattr(classes[group], name)).parameters.get("key")
+        if key is not None and key.kind is key.KEYWORD_ONLY:
+            writing.add(row.command)
+    assert len(writing) > 50
+    assert {
+        words
+        for words in writing
+        if not any("--key" in param.opts for param in commands[f"deskraft {words}"].params)
+    } == {"login"}
 
 
 def test_the_names_are_documented() -> None:

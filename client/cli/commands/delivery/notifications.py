@@ -36,7 +36,7 @@ def notifications(context: click.Context) -> None:
 @click.option(
     "--only",
     metavar="KIND[,KIND…]",
-    help=f"Only about these: {', '.join(MAIL_KINDS)}; or all of them, or none. Also {' and '.join(MORE_KINDS)}.",
+    help=f"The topics: {', '.join(MAIL_KINDS)}; or all, or none. Also {' and '.join(MORE_KINDS)}.",
 )
 @click.option(
     "--remind",

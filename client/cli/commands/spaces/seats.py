@@ -92,7 +92,7 @@ def _describing(command: AnyCommand) -> AnyCommand:
 @click.argument("space_id", metavar="SPACE", type=completion.SPACE)
 @click.argument("seat_id", metavar="SEAT", type=completion.SEAT_AS_TYPED)
 @_describing
-@context.everywhere
+@context.writing
 def add(
     space_id: str,
     seat_id: str,
