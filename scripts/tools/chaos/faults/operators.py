@@ -17,14 +17,7 @@ from scripts.tools.chaos.faults.field import READY_SECONDS, Field, again
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess
 
 RETRY_SECONDS = 0.2
-TRANSIENT = (
-    "change-pending",
-    "not-caught-up",
-    "no-transfer",
-    "member-alive",
-    "would-lose-quorum",
-    "overloaded",
-)
+TRANSIENT = ("change-pending", "not-caught-up", "member-alive", "would-lose-quorum", "overloaded")
 T = TypeVar("T")
 
 
