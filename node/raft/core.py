@@ -671,15 +671,11 @@ class Core:
 
         At most one such entry is under way at a time: any entry carries out what is due at its time, so a second one would do nothing.
         """
+        if not self.own_term_applied() or self.draining or self.journal.last_index != self.applied_index:
+            return False
         due_ms, erased = self.state.due_ms, self.state.accounts.erased_at_ms
         purges = bool(erased) and erased[-1] != self._settled_erasure_ms
-        if (
-            (due_ms is None and not purges)
-            or not self.own_term_applied()
-            or self.draining
-            or self.journal.last_index != self.applied_index
-            or not self._may_stamp()
-        ):
+        if (due_ms is None and not purges) or not self._may_stamp():
             return False
         now_ms = self.now_ms()
         if due_ms is not None and due_ms <= now_ms:

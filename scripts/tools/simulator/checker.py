@@ -4,6 +4,7 @@ acknowledged lost, no read of the past, no two bookings of a seat at once, log t
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from deskraft.node.raft.log import operations
@@ -138,16 +139,22 @@ class Checker:
             )
         self.newest_read = max(self.newest_read, applied)
 
-    def must_hold(self, operation: Operation, state: State, where: str) -> None:
-        """What was acknowledged is there."""
-        result = operation.outcome.result if operation.outcome is not None else None
-        if not isinstance(result, Booking):
-            return
-        booking = state.bookings.by_id.get(result.id) or self._world.archives.bookings(state).get(result.id)
-        if booking is None or (operation.kind == "cancel" and booking.status != "cancelled"):
-            raise ViolationError(
-                f"{where}: acknowledged {operation.kind} {operation.key} is missing (entry {result.revision})"
-            )
+    def must_hold(self, operations: Iterable[Operation], state: State, where: str) -> None:
+        """Every acknowledged booking and cancellation among the operations is in the state or its archive."""
+        in_state = state.bookings.by_id
+        with_archive: Mapping[str, Booking] | None = None  # read once, and only if needed
+        for operation in operations:
+            outcome = operation.outcome
+            if outcome is None or not isinstance(result := outcome.result, Booking) or not outcome.ok:
+                continue
+            if (booking := in_state.get(result.id)) is None:
+                if with_archive is None:
+                    with_archive = self._world.archives.bookings(state)
+                booking = with_archive.get(result.id)
+            if booking is None or (operation.kind == "cancel" and booking.status != "cancelled"):
+                raise ViolationError(
+                    f"{where}: acknowledged {operation.kind} {operation.key} is missing (entry {result.revision})"
+                )
 
     def end(self) -> None:
         """After the calm: one leader, equal members, every request answered, everything acknowledged there, no overlap."""
@@ -203,8 +210,7 @@ class Checker:
         for operation in self._world.operations:
             if operation.outcome is None:
                 raise ViolationError(f"{operation.key} was never answered ({operation.attempts} attempts)")
-            if operation.outcome.ok:
-                self.must_hold(operation, state, "end")
+        self.must_hold(self._world.operations, state, "end")
         self._no_overlap(state)
 
     def _has_forgotten(self, node: SimNode, state: State) -> None:

@@ -61,7 +61,7 @@ class DrivenNode(SimNode):
         self._keepalive = Keepalive(self.pipeline)
 
     def _runnable_seconds(self) -> float:
-        periods, rest = divmod(self.world.now, 2 * SATURATED_SECONDS)
+        periods, rest = divmod(self._timeline.now, 2 * SATURATED_SECONDS)
         return self.applying_seconds + periods * SATURATED_SECONDS + min(rest, SATURATED_SECONDS)
 
     # Ticks.
@@ -73,7 +73,7 @@ class DrivenNode(SimNode):
 
     def _tick(self) -> None:
         self._is_idle = False
-        if self._keepalive.is_due(self.world.now):
+        if self._keepalive.is_due(self._timeline.now):
             assert self.core is not None
             for peer_id in self.core.guard.engine.shown():
                 self.send(peer_id, self._keepalive.payload)
@@ -84,18 +84,18 @@ class DrivenNode(SimNode):
             if not self.core.is_idle():
                 self._tick_soon(self.core)
                 return
-            self._keepalive.turned_idle(self.world.now)
+            self._keepalive.turned_idle(self._timeline.now)
         self._tick_in(IDLE_TICK_SECONDS, idle=True)
 
     def _tick_soon(self, core: Core) -> None:
         self._keepalive.turned_busy()
-        core.set_pacing(self._linger.seconds(self.world.now) if core.guard.leading else 0.0)
+        core.set_pacing(self._linger.seconds(self._timeline.now) if core.guard.leading else 0.0)
         self.longest_linger_seconds = max(self.longest_linger_seconds, core.linger_seconds)
         self._tick_in(min(TICK_SECONDS, core.linger_seconds or TICK_SECONDS), idle=False)
 
     def _postpone_tick(self) -> None:
-        if self._is_idle and self.world.now > self._postponed_at + IDLE_TICK_SECONDS / 2:
-            self._postponed_at = self.world.now
+        if self._is_idle and self._timeline.now > self._postponed_at + IDLE_TICK_SECONDS / 2:
+            self._postponed_at = self._timeline.now
             self._tick_in(FOLLOWER_TICK_SECONDS, idle=True)
 
     def turned(self, applied: bool) -> None:
@@ -105,14 +105,14 @@ class DrivenNode(SimNode):
         if not self.core.is_idle():
             self._tick_soon(self.core)
             return
-        self._keepalive.turned_idle(self.world.now)
+        self._keepalive.turned_idle(self._timeline.now)
         if not self.core.guard.leading:
             self._postpone_tick()
 
     def receive(self, peer_id: str, payload: bytes) -> None:
         if self.pipeline is None:
             return
-        if payload == self._keepalive.payload and self._keepalive.heard(peer_id, self.world.now):
+        if payload == self._keepalive.payload and self._keepalive.heard(peer_id, self._timeline.now):
             self.keepalives_heard += 1
             self._postpone_tick()
         else:

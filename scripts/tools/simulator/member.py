@@ -60,6 +60,7 @@ class SimNode(VirtualMember):
     def __init__(self, world: World, node_id: str) -> None:
         super().__init__(node_id, SimDisk(world.rng, world.failpoints), world.clock)
         self.world = world
+        self._timeline = world.timeline
         self.boots = 0
         self.paused_until = 0.0
         self.next_turn_takes = 0.0  # seconds, when something holds the event loop up
@@ -83,7 +84,7 @@ class SimNode(VirtualMember):
 
     @property
     def paused(self) -> bool:
-        return self.world.now < self.paused_until
+        return self._timeline.now < self.paused_until
 
     def trims_as_usual(self) -> None:
         """Some entries stay behind a snapshot: few, so that whoever was away needs one soon."""
@@ -153,21 +154,20 @@ class SimNode(VirtualMember):
 
     def _later(self, delay: float, action: Callable[[], None], *, thread: bool = False) -> None:
         """Do it then, if this very process still lives; one that stands still does it afterwards, a thread beside a loop that is held up does not."""
-        pipeline = self.pipeline
+        self._timeline.at(delay, partial(self._act, self.pipeline, action, thread))
 
-        def act() -> None:
-            if self.pipeline is not pipeline:
-                return
-            if self.world.now < self.paused_until and not (thread and self.held_until == self.paused_until):
-                self.world.at(self.paused_until - self.world.now, act)
-                return
+    def _act(self, pipeline: Pipeline | None, action: Callable[[], None], thread: bool) -> None:
+        if self.pipeline is not pipeline:
+            return
+        now = self._timeline.now
+        if now < self.paused_until and not (thread and self.held_until == self.paused_until):
+            self._later(self.paused_until - now, action, thread=thread)
+        else:
             action()
-
-        self.world.at(delay, act)
 
     def _tick(self) -> None:
         """A turn when there was none for a tick: one that a message brought has looked at all deadlines, too."""
-        idle = self.world.now - self._turned_at
+        idle = self._timeline.now - self._turned_at
         if idle < TICK_SECONDS / 2:
             self._later(TICK_SECONDS - idle, self._tick)
             return
@@ -175,8 +175,8 @@ class SimNode(VirtualMember):
         self._later(TICK_SECONDS, self._tick)
 
     def turn(self) -> None:
-        if self.pipeline is not None and self.world.now >= self.paused_until:
-            self._turned_at = self.world.now
+        if self.pipeline is not None and self._timeline.now >= self.paused_until:
+            self._turned_at = self._timeline.now
             if self.next_turn_takes:
                 self._long_turn(self.pipeline)
             else:
@@ -195,7 +195,7 @@ class SimNode(VirtualMember):
 
     def _on_loop(self, action: Callable[[], None]) -> None:
         """Run a thread's callback once the loop is free, in order: a pause may be lifted while something still waits for its end."""
-        if self._completions or self.world.now < self.paused_until:
+        if self._completions or self._timeline.now < self.paused_until:
             self._completions.append(action)
             self._later(0.0, self._run_completions)
         else:
@@ -266,7 +266,7 @@ class SimNode(VirtualMember):
     ) -> None:
         """Calls to the disk on a thread: they take their time, which may be for ever, and the process may die meanwhile."""
         self._under_way.append(call)
-        slow = self.world.now < self.slow_until
+        slow = self._timeline.now < self.slow_until
         delay = self.world.rng.uniform(0.05, 0.6) if slow else self.world.rng.uniform(0.0001, 0.003)
 
         def finish() -> None:
@@ -374,16 +374,16 @@ class SimNode(VirtualMember):
         self.world.at(0.0, self.turn)
 
     def turned(self, applied: bool) -> None:
-        assert self.core is not None
-        if self.core.configuration_version != self._links_checked_at:
-            self._links_checked_at = self.core.configuration_version
+        assert self.pipeline is not None
+        core = self.pipeline.core
+        if core.configuration_version != self._links_checked_at:
+            self._links_checked_at = core.configuration_version
             self.world.network.members_changed(self.node_id)
         if self.world.life.is_spoiled(self.node_id):
-            self._spoil_row(self.core.state)
+            self._spoil_row(core.state)
         if self.disk.reported_low:
-            self.low_at = self.world.now
+            self.low_at = self._timeline.now
         self.world.check(self)
-        assert self.pipeline is not None
         if (waiting := len(self.pipeline._gate)) > self.world.settings.limits.gate_turns + 1:
             raise ViolationError(f"{self.node_id} lets {waiting} turns pile up behind its disk")
         super().turned(applied)

@@ -17,6 +17,7 @@ Links can be cut (what is under way waits for the cut to heal or the connection 
 from __future__ import annotations
 
 from collections import deque
+from functools import partial
 from typing import TYPE_CHECKING
 
 from deskraft.node.config.keyring import Keyring
@@ -238,7 +239,7 @@ class Network:
         if connection is None:
             return
         world, rng = self._world, self._rng
-        now = world.now
+        now = world.timeline.now
         self.messages += 1
         world.trace.absorb(payload)
         if world.recorder is not None:
@@ -269,7 +270,7 @@ class Network:
         connection.sent.append(payload)
         connection.queue.append(self._garbled(link, connection, frame) if link.garble else frame)
         connection.unread_bytes += len(payload)
-        world.at(arrival - now, lambda: self._deliver(a, b, connection))
+        world.at(arrival - now, partial(self._deliver, a, b, connection))
 
     def _garbled(self, link: Link, connection: Connection, frame: bytes) -> bytes:
         """What arrives instead of the frame. (A length that grew would show as silence, which `node.asyncio_driver` looks for.)"""
@@ -313,7 +314,7 @@ class Network:
             return
         node = world.nodes[b]
         until = max(link.cut_until, link.frozen_until, node.paused_until)
-        if world.now < until:
+        if world.timeline.now < until:
             link.last_arrival = max(link.last_arrival, until)
             world.at(until - world.now, lambda: self._deliver(a, b, connection))
             return

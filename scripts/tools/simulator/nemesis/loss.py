@@ -159,6 +159,4 @@ class Loss:
         if world.checker.began_anew:
             return
         for core in leading:
-            for operation in world.operations:
-                if operation.outcome is not None and operation.outcome.ok:
-                    world.checker.must_hold(operation, core.state, f"after the loss, on {core.node_id}")
+            world.checker.must_hold(world.operations, core.state, f"after the loss, on {core.node_id}")

@@ -297,8 +297,7 @@ class Clients:
             if number >= 0:
                 world.witness.read(number, state, node.core.applied_index, "hq")
             world.checker.read(node, node.core.applied_index, floor)
-            for operation in must_see:
-                world.checker.must_hold(operation, state, f"linearizable read on {node.node_id}")
+            world.checker.must_hold(must_see, state, f"linearizable read on {node.node_id}")
 
         node.reads[token] = check
         node.core.read(token)
