@@ -50,6 +50,7 @@ FIXED_DESKS_SHARE = 0.3  # of the worlds from the next seed on
 FIRST_FIXED_DESKS_SEED = 10_000_000
 DEFERRING_SHARE = 0.25  # of the worlds from the next seed on
 FIRST_DEFERRING_SEED = 11_000_000
+FIRST_VERSION_4_SEED = 12_000_000  # from here on, all worlds have `version_4` and `assists_failpoints`
 ARCHIVES_SHARE = 0.4  # of the worlds; the others stay as they were
 PRODUCT_SHARE = 0.5  # of the seeds, those in whose worlds the whole product is used
 
@@ -64,6 +65,7 @@ class Settings:
     fault_every_seconds: float = 1.2
     faults: tuple[str, ...] = FAULTS  # a kind that is named twice comes twice as often
     themes: int = 1  # failpoints that are armed early, with what makes them be passed
+    assists_failpoints: bool = False  # what a rare one needs is arranged: see `rare_failpoints`
     only: frozenset[int] | None = None  # of the plan, the faults with these numbers (None: all)
     operation_every_seconds: float = 0.02
     seats: int = 4
@@ -89,6 +91,7 @@ class Settings:
     defers: bool = False  # the work budget is tiny, and later entries settle the bookings of its changes
     meetings: bool = False  # there is a space of rooms: see `rooms`
     second_factors: bool = False  # its people have some, at times by a policy: see `factors`
+    version_4: bool = False  # they use `invitations`, `meeting_series` and passes with a last valid date
     reads_after_answers: bool = False  # every member is read the moment that any has answered a write
     driven: bool = False  # members are scheduled as real ones are: see `driven_member`
     seconds_per_work: float = 1e-6  # there, for each unit of `Applied.work`
@@ -160,6 +163,8 @@ class Settings:
             and stream(seed, "fixed desks drawn").random() < FIXED_DESKS_SHARE,
             defers=seed >= FIRST_DEFERRING_SEED
             and stream(seed, "deferring drawn").random() < DEFERRING_SHARE,
+            version_4=seed >= FIRST_VERSION_4_SEED,
+            assists_failpoints=seed >= FIRST_VERSION_4_SEED,
             meetings=stream(seed, "meetings drawn").random() < MEETINGS_SHARE,
             loses_disks=stream(seed, "loss drawn").random() < LOSS_SHARE,
         )

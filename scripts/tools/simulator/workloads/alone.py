@@ -45,15 +45,18 @@ class Alone:
         programs: bool = False,
         fixed_desks: bool = False,
         second_factors: bool = False,
+        version_4: bool = False,
+        restored_share: float = RESTORED_SHARE,
     ) -> None:
         self.seed = seed
-        self.settings = Settings()
+        self.settings = Settings(version_4=version_4)
         self.calm = False
         self.state, self.twin = State(), State()
         self.state.version = self.twin.version = VERSION  # what is new is used as well
         self.parted = ""
         self.entries = 0
         self._hurry = hurry
+        self._restored_share = restored_share
         self._timeline = Timeline()
         self.at = self._timeline.at
         self._rng = stream(seed, "alone")
@@ -108,7 +111,7 @@ class Alone:
             return
         asked, self._waiting = self._waiting, []
         self.entries += 1
-        if self._rng.random() < RESTORED_SHARE:
+        if self._rng.random() < self._restored_share:
             self.twin = restore(self.twin.freeze().chunks())
         payload = encode_batch(now_ms, [envelope for envelope, _, _ in asked])
         applied = self.state.apply(1 + self.entries, payload)

@@ -11,15 +11,25 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.users.model import SetRole
-from deskraft.statemachine.booking.bookings.model import SeatBooked
+from deskraft.statemachine.booking.bookings.model import DayGrid, SeatBooked
+from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, Unit
 from deskraft.statemachine.limits import MAX_CELL
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, ReviseSpace, SpaceRevised
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
 from scripts.tools.model.passes import violations
 from scripts.tools.simulator.workloads import rooms
-from scripts.tools.simulator.workloads.people import ANNEX, Chosen, windows_under
+from scripts.tools.simulator.workloads.people import (
+    ANNEX,
+    EPOCH_ORDINAL,
+    LATER,
+    Chosen,
+    some_place,
+    windows_under,
+)
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.product import Act
@@ -28,8 +38,13 @@ TEAM = "team"
 ROOM_MINUTES = 90  # of a grant, so that a booking is paid from several
 
 
-def pass_keeper(name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
-    """Some passes expire within seconds. Where there are rooms, half of them are room hours."""
+def pass_keeper(
+    name: str, state: State, regulars: tuple[str, ...], rng: random.Random, *, version_4: bool
+) -> Chosen:
+    """Some passes expire within seconds. Where there are rooms, half of them are room hours.
+
+    With `version_4`, some pay only for the first of the dates that are booked, and bookings are imported as paid.
+    """
     for_rooms = rooms.is_ready(state) and rng.random() < 0.5
     space_id, size = (rooms.ROOMS, ROOM_MINUTES) if for_rooms else (ANNEX, 1)
     unit: Unit = "room_hour" if for_rooms else "day"
@@ -54,6 +69,15 @@ def pass_keeper(name: str, state: State, regulars: tuple[str, ...], rng: random.
             (Adjustment("correct", key, Lot(size * rng.choice((-2, -1, 1))), name),)
         )
     lot = Lot(size, rng.randint(1, 10**6), state.now_ms + rng.randint(1, 5_000)) if roll < 0.8 else Lot(size)
+    if version_4 and rng.random() < 0.1:
+        grid = DayGrid(state.spaces.by_id[ANNEX].revision, 12, windows_under(rules_of(state, ANNEX)))
+        item = BookFor(user_id, "", "", some_place(name, grid, rng))
+        return "import-paid", ImportBookings((item,), paid=True)
+    if version_4 and rng.random() < 0.5:
+        last_day = LATER // CELLS_PER_DAY + EPOCH_ORDINAL + rng.randint(-1, 2)
+        ends_ms = (last_day + 1 - EPOCH_ORDINAL) * CELLS_PER_DAY * CELL_MS
+        lot = lot if rng.random() < 0.3 else Lot(size)  # some have both dates
+        lot = replace(lot, valid_until=last_day, expires_ms=min(lot.expires_ms, ends_ms))
     return "grant-passes", AdjustPasses((Adjustment("grant", key, lot),))
 
 
@@ -63,11 +87,14 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
     acknowledged: Counter[AccountKey] = Counter()
     possible: Counter[AccountKey] = Counter()
     pays_until = dict.fromkeys(regulars, state.index + 1)  # administrators do not pay
+    imported_as_paid: set[str] = set()
     for act in acts:
         command, outcome = act.operation.command, act.operation.outcome
         if isinstance(command, SetRole) and command.role == "admin" and (outcome is None or outcome.ok):
             since = 0 if outcome is None else outcome.index
             pays_until[command.user_id] = min(since, pays_until.get(command.user_id, 0))
+        elif isinstance(command, ImportBookings) and command.paid:
+            imported_as_paid.update(item.want.booking_id for item in command.items)
         elif isinstance(command, AdjustPasses) and command.items[0].kind == "grant":
             key, amount = command.items[0].key, command.items[0].lot.amount
             acknowledged[key] += amount * (outcome is not None and outcome.ok)
@@ -91,6 +118,7 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
                 )
             if (
                 is_unpaid
+                and booking.id not in imported_as_paid
                 and index < pays_until.get(booking.user_id, 0)
                 and state.accounts.users[booking.user_id].login_key
             ):

@@ -25,7 +25,7 @@ from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import SINCE
 from scripts.tools.model.rooms import violations as room_violations
 from scripts.tools.simulator.events import stream
-from scripts.tools.simulator.workloads import assignments, factors, rooms
+from scripts.tools.simulator.workloads import assignments, factors, invitations, meeting_series, rooms
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, Operation
 from scripts.tools.simulator.workloads.deferral import with_review
 from scripts.tools.simulator.workloads.passes import pass_complaints, pass_keeper
@@ -64,6 +64,8 @@ FACTOR_SHARE = 0.4  # of what everybody does where there are second factors
 QUOTA_SHARE = 0.4  # of what administrators do where there are quotas
 PASSES_SHARE = 0.6  # of what administrators do where there are passes
 MEETINGS_SHARE = 0.4  # of what regulars do where there are rooms
+SERIES_SHARE = 0.5  # of that, with the commands of version 4
+INVITATIONS_SHARE = 0.3  # of what administrators do, with those
 PROGRAMS_SHARE = 0.6  # of the head's turns, where there are service accounts
 STAFF_SHARE = 0.25  # of what administrators do where there are clerks
 FURNISH_SHARE = 0.15  # of what is left after zones
@@ -161,6 +163,7 @@ class Product:
             return
         name = f"p{len(self.acts)}"
         listed: tuple[str, ...] = ()
+        version_4 = world.settings.version_4 and state.version >= SINCE["ChangeSeries"]
         if not person.session or person.one_time:
             chosen = account(person, name, state, rng)
             chosen = factors.with_proof(chosen, state, rng)
@@ -174,7 +177,8 @@ class Product:
             and rooms.is_ready(state)
             and rng.random() < MEETINGS_SHARE
         ):
-            chosen = rooms.next_act(person.id, name, state, REGULARS, rng)
+            workload = meeting_series if version_4 and rng.random() < SERIES_SHARE else rooms
+            chosen = workload.next_act(person.id, name, state, REGULARS, rng)
         elif self._second_factors and state.version > 1 and rng.random() < FACTOR_SHARE:
             chosen = factors.next_act(person.id, name, state, REGULARS, rng)
         elif self._fixed_desks and state.version >= SINCE["AssignSeat"] and rng.random() < FIXED_DESKS_SHARE:
@@ -188,10 +192,12 @@ class Product:
             chosen = chosen_or_none
         elif person.id in self._clerks:
             chosen = clerk(name, state, REGULARS, rng)
+        elif version_4 and rng.random() < INVITATIONS_SHARE:
+            person, chosen = invitations.next_act(person, name, state, self.acts, rng)
         elif self._programs and person.id == HEAD and state.version > 1 and rng.random() < PROGRAMS_SHARE:
             person, chosen = program(person, name, state, rng)
         elif self._passes and state.version > 2 and rng.random() < PASSES_SHARE:
-            chosen = pass_keeper(name, state, REGULARS, rng)
+            chosen = pass_keeper(name, state, REGULARS, rng, version_4=version_4)
         elif self._quotas and rng.random() < QUOTA_SHARE:
             chosen = quota_keeper(person.id, name, state, REGULARS, rng)
         elif self._clerks and rng.random() < STAFF_SHARE:
@@ -250,6 +256,8 @@ class Product:
             *complaints(self.acts, state, bookings, defers=self._world.settings.defers),
             *(assignments.complaints(state) if self._fixed_desks else ()),
             *room_violations(state),
+            *meeting_series.complaints(self.acts, state),
+            *invitations.complaints(self.acts, state),
             *token_complaints(self.acts, state),
             *(pass_complaints(self.acts, state, REGULARS) if self._passes else ()),
             *factors.complaints([act.operation for act in self.acts]),

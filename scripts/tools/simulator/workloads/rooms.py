@@ -56,13 +56,18 @@ def set_up(state: State) -> Chosen:
     return "rooms", ReviseSpace(ROOMS, space.revision, ROOMS, "UTC", 60, rules, (), MAX_CELL, _KEEP)
 
 
-def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
-    """What a regular does about meetings."""
+def some_invitations(user_id: str, regulars: tuple[str, ...], rng: random.Random) -> Invitations:
+    """One to four of the other regulars and a guest."""
     people = [
         *(Invitee(each) for each in regulars if each != user_id),
         Invitee("", "Guest", "guest@example.org"),
     ]
-    invitations = Invitations(tuple(rng.sample(people, rng.randint(1, min(4, len(people))))))
+    return Invitations(tuple(rng.sample(people, rng.randint(1, min(4, len(people))))))
+
+
+def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
+    """What a regular does about meetings."""
+    invitations = some_invitations(user_id, regulars, rng)
     grid = DayGrid(state.spaces.by_id[ROOMS].revision, 12, ((LATER, HOURS),))
 
     def place(booking_id: str) -> BookSeat:

@@ -1,0 +1,86 @@
+"""Personal invitations: administrators import people and invite them again and again, while old and new links are followed."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+from hashlib import sha256
+from typing import TYPE_CHECKING
+
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    PersonalLink,
+)
+from deskraft.statemachine.accounts.registration.model import Invited
+from deskraft.statemachine.accounts.users.model import NO_PASSWORD, PasswordChanged
+from deskraft.statemachine.spaces.imports.model import ImportPeople, NewGroup, NewPerson
+from deskraft.statemachine.state import State
+from scripts.tools.simulator.workloads.people import Chosen, Person
+
+if TYPE_CHECKING:
+    from scripts.tools.simulator.workloads.product import Act
+
+NEWCOMERS = "newcomers"  # their group, which the first import creates
+RECENT = 4  # of the accounts and the links, only the newest are used, so that commands collide
+LIFETIMES_MS = (500, 5_000, 3_600_000)
+
+
+def next_act(
+    administrator: Person, name: str, state: State, acts: list[Act], rng: random.Random
+) -> tuple[Person, Chosen]:
+    """Import a person, invite some, or follow a link without a session."""
+    user_ids = [user_id for user_id in state.accounts.users if user_id.startswith(NEWCOMERS)][-RECENT:]
+    commands = (act.operation.command for act in acts)
+    links = [link for command in commands if isinstance(command, InvitePeople) for link in command.links]
+    roll = rng.random()
+    if not user_ids or roll < 0.25:
+        user_id = f"{NEWCOMERS}-{name}"
+        person = NewPerson(user_id, user_id, user_id, (NEWCOMERS,), address=f"{name}@example.org")
+        groups = (NewGroup(NEWCOMERS, NEWCOMERS),)
+        return administrator, ("import-people", ImportPeople((person,), groups=groups))
+    if not links or roll < 0.6:
+        new_links = tuple(
+            PersonalLink(user_id, sha256(f"{name} {user_id}".encode()).digest())
+            for user_id in rng.sample(user_ids, min(2, len(user_ids)))
+        )
+        invite = InvitePeople(name, new_links, rng.choice(LIFETIMES_MS), rng.random() < 0.5, "en")
+        return administrator, ("invite", invite)
+    accept = AcceptInvitation(rng.choice(links[-RECENT:]).secret_hash, f"first-{name}")
+    return Person(NEWCOMERS), ("accept-invitation", accept)
+
+
+def complaints(acts: list[Act], state: State) -> Iterator[str]:
+    """An account is joined once, by its newest link and in time, and has the password that was chosen then."""
+    invites = [act.operation.command for act in acts if isinstance(act.operation.command, InvitePeople)]
+    # By invitation id: the link and its lifetime.
+    links = {
+        f"{invite.batch_id}-{number}": (link, invite.lifetime_ms)
+        for invite in invites
+        for number, link in enumerate(invite.links)
+    }
+    accepted = {
+        (outcome.index, outcome.position): act.operation.command
+        for act in acts
+        if isinstance(act.operation.command, AcceptInvitation)
+        and (outcome := act.operation.outcome) is not None
+        and outcome.ok
+    }
+    valid: dict[str, tuple[bytes, int]] = {}  # by user: the newest secret, and when it expires
+    passwords: dict[str, str] = {}
+    for index, position, event in state.feed.after((0, 0), len(state.feed)):
+        if isinstance(event, Invited) and event.invitation_id in links:
+            link, lifetime_ms = links[event.invitation_id]
+            valid[link.user_id] = link.secret_hash, event.at_ms + lifetime_ms
+        elif isinstance(event, PasswordChanged) and (accept := accepted.pop((index, position), None)):
+            secret_hash, expires_ms = valid.get(event.user_id, (b"", 0))
+            if event.user_id in passwords:
+                yield f"{event.user_id} was joined twice"
+            if accept.secret_hash != secret_hash or event.at_ms >= expires_ms:
+                yield f"{event.user_id} was joined by a replaced or expired invitation"
+            passwords[event.user_id] = accept.password_hash
+    for index, position in accepted:
+        yield f"the invitation that was accepted at {index}.{position} set no password"
+    for user_id, user in state.accounts.users.items():
+        if user_id.startswith(NEWCOMERS) and user.password_hash != passwords.get(user_id, NO_PASSWORD):
+            yield f"{user_id} has a password that no acknowledged invitation set"

@@ -1,0 +1,76 @@
+"""Series of meetings in the space of `rooms`: regulars book them, change their titles and attendees, and decline all dates at once."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from deskraft.statemachine.booking.bookings.model import LIVE, BookSeat, DayGrid
+from deskraft.statemachine.booking.rooms.model import DeclineAsGuest, DeclineMeeting
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, ChangeSeries
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.state import State
+from scripts.tools.simulator.workloads.people import LATER, Chosen
+from scripts.tools.simulator.workloads.rooms import CAPACITIES, HOURS, ROOMS, some_invitations
+
+if TYPE_CHECKING:
+    from scripts.tools.simulator.workloads.product import Act
+
+DAYS = tuple(LATER + CELLS_PER_DAY * day for day in range(1, 4))  # single meetings are on the day before
+
+
+def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], rng: random.Random) -> Chosen:
+    """What a regular does about series of meetings."""
+    invitations = some_invitations(user_id, regulars, rng)
+    own = (state.bookings.by_id[booking_id] for booking_id in state.user_bookings(user_id))
+    dates = [
+        (booking.id, series.id)
+        for booking in own
+        if booking.space_id == ROOMS
+        and booking.status in LIVE
+        and (series := state.bookings.series_of(booking))
+    ]
+    invited, roll = sorted(state.meetings.by_member.get(user_id, ())), rng.random()
+    if invited and roll < 0.15:
+        return "decline-series", DeclineMeeting(rng.choice(invited), series=True)
+    if not dates or roll < 0.25:
+        grid = DayGrid(state.spaces.by_id[ROOMS].revision, 12, tuple((day, HOURS) for day in DAYS))
+        room, offset = rng.choice(list(CAPACITIES)), 12 * rng.randrange(HOURS)
+        items = tuple(BookSeat(f"{name}.{day}", ROOMS, room, day + offset, 1, grid) for day in DAYS)
+        return "meeting-series", BookSeries(name, "", rng.random() < 0.5, items, "", invitations, name)
+    booking_id, series_id = rng.choice(dates)
+    if roll < 0.35:
+        return "decline-series", DeclineAsGuest(booking_id, rng.randint(1, 3), series=True)
+    if roll < 0.5:
+        return "rest", CancelSeries(series_id, "", name)
+    subject, new_list = rng.choice(((name, None), (None, invitations), (name, invitations)))
+    return "change-series", ChangeSeries(series_id, rng.choice(("", booking_id)), subject, new_list)
+
+
+def complaints(acts: list[Act], state: State) -> Iterator[str]:
+    """The last acknowledged title of a series is on the dates that it was for, and a refused title is on none."""
+    last: dict[str, ChangeSeries] = {}
+    refused: set[str] = set()
+    uncertain: set[str] = set()  # series whose owner lost the session between two attempts
+    answered = [(act.operation, outcome) for act in acts if (outcome := act.operation.outcome) is not None]
+    for operation, outcome in sorted(answered, key=lambda pair: (pair[1].index, pair[1].position)):
+        if not isinstance(change := operation.command, ChangeSeries) or change.subject is None:
+            continue
+        if outcome.ok:
+            last[change.series_id] = change
+        elif outcome.code == "unauthenticated" and operation.attempts > 1:
+            uncertain.add(change.series_id)
+        else:
+            refused.add(change.subject)
+    for booking in state.bookings.by_id.values():
+        series = state.bookings.series_of(booking)
+        if series is None or booking.status not in LIVE or series.id in uncertain:
+            continue
+        details = state.bookings.details.get(booking.id)
+        subject = "" if details is None else details.subject
+        if subject in refused:
+            yield f"{booking.id} has the title of {subject}, which was refused"
+        newest = last.get(series.id)
+        if newest and newest.from_booking_id in ("", booking.id) and subject != newest.subject:
+            yield f"{booking.id} lacks the title of {newest.subject}, which was acknowledged"
