@@ -9,7 +9,7 @@ from scripts.tools.chaos import recorded
 from scripts.tools.release import __main__ as release
 from scripts.tools.release import evidence
 from scripts.tools.simulator import record as records
-from scripts.tools.simulator.nemesis.failpoints import points
+from scripts.tools.simulator.nemesis.failpoints import member_points
 
 
 def write(root, name, text="x"):
@@ -22,7 +22,7 @@ def record_simulation(root, **changes):
         "product": product.digest(root),
         "seeds": [records.Seeds(0, 1.0, [(0, 2599)])],
         "simulated_hours": 40.0,
-        "failpoints": {str(point): 1 for point in points()},
+        "failpoints": {str(point): 1 for point in member_points()},
     }
     records.save(root / "docs/results/simulation-campaign.json", records.Record(**fields | changes))
 

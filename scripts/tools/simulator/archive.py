@@ -30,6 +30,7 @@ from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.events import stream
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import archive_points
+from scripts.tools.simulator.nemesis.rare_failpoints import leave_segment_behind
 from scripts.tools.simulator.workloads.clients import BOOTSTRAP_AT, FIRST_DAY, Operation
 
 if TYPE_CHECKING:
@@ -97,7 +98,9 @@ class Archives:
             return
         world.at(rng.expovariate(1 / STRIKE_SECONDS), self._strike)
         if rng.random() < 0.6:
-            world.failpoints.arm(rng.choice(archive_points()))
+            point = rng.choice(archive_points())
+            leave_segment_behind(world, point)
+            world.failpoints.arm(point)
             return
         # Only what all have, where no disk will be the last one.
         full = min(

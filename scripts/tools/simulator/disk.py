@@ -389,6 +389,10 @@ class SimDisk:
         """A file as a checker reads it, past all faults; empty when there is none."""
         return bytes(self._files[name].cache) if name in self._files else b""
 
+    def plant(self, name: str) -> None:
+        """Add an empty file, past all faults."""
+        self._change({name: _Content()})
+
     def harm(self, name: str, rng: random.Random) -> str:
         """Lose a file, or flip a bit in it; says which."""
         if rng.random() < 0.5:

@@ -32,6 +32,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.state import State
 from scripts.tools.members.virtual import ViolationError, VirtualMember, initial_configuration
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
+from scripts.tools.simulator.nemesis import rare_failpoints
 
 if TYPE_CHECKING:
     from scripts.tools.simulator.world import World
@@ -309,6 +310,8 @@ class SimNode(VirtualMember):
                 self._commits.run(task, lambda error: self._go_on(sequence, error=error))
                 self._work_journal()
             case OnThread(task):
+                if task == self.log.try_to_prepare_spare:
+                    rare_failpoints.before_spare(self.world, self)
                 self._call(task, succeeded, broke)
             case Pause(seconds):
                 self._later(seconds, lambda: self._go_on(sequence))

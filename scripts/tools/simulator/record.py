@@ -13,7 +13,7 @@ from pathlib import Path
 
 import msgspec
 
-from scripts.tools.simulator.nemesis.failpoints import never_struck, points
+from scripts.tools.simulator.nemesis.failpoints import member_points, never_struck
 from scripts.tools.simulator.runs import Result
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -143,7 +143,7 @@ def save(path: Path | None, record: Record) -> None:
 
 def failpoints_struck(record: Record) -> str:
     """How many of the points that there are now."""
-    every = len(points())
+    every = len(member_points())
     return f"failpoints {every - len(never_struck(record.failpoints))} of {every}"
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.member import SimNode
+from scripts.tools.simulator.nemesis.rare_failpoints import settings_for_theme
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import Observer, World
 
@@ -32,7 +33,7 @@ class Job:
     def settings(self) -> Settings:
         """Of its world."""
         return replace(
-            Settings.drawn(self.seed, self.members),
+            settings_for_theme(Settings.drawn(self.seed, self.members), self.seed),
             fault_seconds=self.minutes * 60 - CALM_SECONDS,
             calm_seconds=CALM_SECONDS,
             themes=self.themes,

@@ -184,9 +184,14 @@ def archive_points() -> list[str]:
     return [name for name in all_points() if name.startswith(ARCHIVE)]
 
 
+def member_points() -> list[str]:
+    """All that a running member can pass, sorted: a campaign has to strike each."""
+    return sorted([*points(), *archive_points()])
+
+
 def never_struck(struck: Iterable[str]) -> list[str]:
-    """What is left of a member's points."""
-    return sorted(set(points()) - set(struck))
+    """What is left of `member_points`."""
+    return sorted(set(member_points()) - set(struck))
 
 
 def _points_of(path: Path) -> Iterator[str]:

@@ -1,0 +1,42 @@
+"""Arranges the conditions of failpoints that random faults rarely or never reach, in worlds with `Settings.assists_failpoints`."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from deskraft.node.archive import segments
+from scripts.tools.simulator.nemesis.plan import theme_of
+
+if TYPE_CHECKING:
+    from scripts.tools.simulator.member import SimNode
+    from scripts.tools.simulator.settings import Settings
+    from scripts.tools.simulator.world import World
+
+PURGE_SITES = ("data_directory.drop_all_but_newest:", "erasure.")
+SPARE_REMOVAL = "wal.SegmentedLog.try_to_prepare_spare:remove/"
+LEFTOVER_REMOVAL = "segments.remove_beyond:remove/"
+LEFTOVER_SEGMENT = 1_000_000  # no archive of a run grows so far
+FULL_SECONDS = 0.5
+
+
+def settings_for_theme(settings: Settings, seed: int) -> Settings:
+    """A purge needs erased accounts, which every world with an archive has, and a short retention."""
+    if settings.assists_failpoints and theme_of(seed).startswith(PURGE_SITES):
+        return replace(settings, archives=True, short_retention=True)
+    return settings
+
+
+def before_spare(world: World, node: SimNode) -> None:
+    """A member begins to prepare its next journal segment. If the clean-up of a failed attempt is armed, the disk fills now."""
+    if world.settings.assists_failpoints and world.failpoints.waits_at(SPARE_REMOVAL):
+        node.disk.full = node.disk.overwrites = True
+        world.faults.crash(node, 0.0, after=FULL_SECONDS)
+
+
+def leave_segment_behind(world: World, point: str) -> None:
+    """If that point removes a leftover archive file, put one on each disk. The leftovers of real crashes are mostly overwritten first."""
+    if world.settings.assists_failpoints and point.startswith(LEFTOVER_REMOVAL):
+        for node in world.nodes.values():
+            if node.alive:
+                node.disk.plant(segments.name_of(LEFTOVER_SEGMENT))
