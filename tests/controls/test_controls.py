@@ -19,10 +19,21 @@ from scripts.tools.model.logs import Batch, logs
 from scripts.tools.planted_defects.planted import CONTROLS
 from scripts.tools.planted_defects.registry import CAUGHT, Directed, Elsewhere, InLogs, InWorld, pinned_seeds
 from scripts.tools.planted_defects.search import complaint, search
+from tests.simulation.conftest import rare_garbage_collection
 
-__all__ = ["real_clock_afterwards"]
+__all__ = ["rare_garbage_collection", "real_clock_afterwards"]
 
 OTHER_SEEDS = 4  # tried when the pinned one no longer shows its defect
+# Only the nightly plants these: few seeds show them, so most changes of the product move theirs.
+RARE = (
+    "any-pair-commits",
+    "failed-sync-in-clusters",
+    "fetched-snapshots-stay",
+    "fresh-leader-reads",
+    "last-segment-missing",
+    "no-checksums",
+    "vote-not-kept",
+)
 NEEDED_ROWS = [f"H{number}" for number in (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 15, 16, 17, 18, 21)]
 NEEDED_ROWS += [f"invariant {number}" for number in range(1, 8)]
 
@@ -32,7 +43,7 @@ def names(kind: type) -> list[str]:
     return [name for name, control in CONTROLS.items() if isinstance(control.by, kind)]
 
 
-@pytest.mark.parametrize("name", names(InWorld))
+@pytest.mark.parametrize("name", [name for name in names(InWorld) if name not in RARE])
 def test_a_world_shows_it(name: str) -> None:
     """The pinned seed breaks the promise that the guard is for, or one of the next few does."""
     control = CONTROLS[name]
@@ -109,3 +120,4 @@ def test_every_row_has_a_control() -> None:
 
 def test_pinned_seeds_belong_to_controls() -> None:
     assert sorted(pinned_seeds()) == sorted(names(InWorld))
+    assert set(RARE) <= set(names(InWorld))

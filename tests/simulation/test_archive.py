@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from deskraft.node.archive import segments
 from deskraft.node.storage import snapshot_files
-from scripts.tools.simulator.nemesis.failpoints import archive_points
+from scripts.tools.simulator.nemesis.failpoints import archive_points, member_points
+from scripts.tools.simulator.nemesis.rare_failpoints import PURGE_SITES, leave_segment_behind
 from scripts.tools.simulator.world import Settings, World
 
 
@@ -33,6 +36,35 @@ def test_a_member_may_die_while_a_segment_is_written(point: str) -> None:
     world.at(4.0, lambda: world.failpoints.arm(point, 2, owner=world.nodes["n2"].disk))
     world.run()
     assert world.failpoints.crashed[point] == 1
+
+
+PURGE_POINTS = [
+    point for point in member_points() if point.startswith((*PURGE_SITES, "segments.remove_beyond:"))
+]
+
+
+@pytest.mark.parametrize("phase", ["before", "after", "during"])
+def test_a_member_may_die_at_every_step_of_a_purge(phase: str) -> None:
+    """All points of one phase are armed at once, and strike one after the other."""
+    settings = Settings(
+        faults=("pause",),  # without any fault, nobody leaves
+        only=frozenset(),
+        archives=True,
+        short_retention=True,
+        assists_failpoints=True,
+        users=2,
+        operation_every_seconds=0.3,
+        fault_seconds=30.0,
+        calm_seconds=12.0,
+    )
+    world = World(5, settings)
+    world.archives._strike = lambda: None  # type: ignore[method-assign]  # it would arm other points
+    armed = [point for point in PURGE_POINTS if point.endswith(phase)]
+    for point in armed:
+        world.failpoints.arm(point)
+        world.at(3.0, partial(leave_segment_behind, world, point))
+    world.run()
+    assert armed and sorted(world.failpoints.crashed) == armed
 
 
 @pytest.mark.parametrize("lost", ["time", "the newest snapshot", "the archive"])

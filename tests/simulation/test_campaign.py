@@ -6,17 +6,21 @@ import os
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
 
+from scripts.tools.simulator import campaign
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.campaign import main
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.minimise import Minimiser
-from scripts.tools.simulator.nemesis.failpoints import OFFLINE, all_points, points
+from scripts.tools.simulator.nemesis.failpoints import OFFLINE, all_points, member_points, points
 from scripts.tools.simulator.nemesis.plan import make_plan, theme_of
 from scripts.tools.simulator.network import MAX_UNSENT_BYTES
 from scripts.tools.simulator.report import describe, write_report
@@ -95,11 +99,12 @@ def test_looking_on_changes_nothing() -> None:
 
 def test_a_fault_left_out_moves_nobody_elses_dice() -> None:
     """Up to the first fault that is left out, the run is the same."""
-    whole = World(5, Settings(fault_seconds=15.0, calm_seconds=15.0))
+    settings = Settings(fault_seconds=8.0, calm_seconds=15.0, operation_every_seconds=0.1)
+    whole = World(5, settings)
     whole.run()
     first, second, third = sorted(whole.plan, key=lambda fault: fault.at)[:3]
     only = frozenset({first.number, second.number})
-    part = World(5, Settings(fault_seconds=15.0, calm_seconds=15.0, only=only))
+    part = World(5, replace(settings, only=only))
     part.run()
     assert whole.plan == part.plan
     until = third.at
@@ -115,7 +120,7 @@ def test_a_longer_run_begins_with_the_same_plan() -> None:
     assert long[: len(short)] == short
 
 
-@pytest.mark.nightly  # in every run the worlds of the corpus have all kinds together
+@pytest.mark.nightly  # in the gate the worlds of the corpus have all kinds together
 @pytest.mark.parametrize("kind", sorted(set(FAULTS)))
 def test_each_kind_of_fault_alone(kind: str) -> None:
     """Nothing but one kind of fault, one after the other."""
@@ -193,7 +198,7 @@ def test_a_record_stays_small_and_knows_its_seeds(tmp_path: Path) -> None:
     path = tmp_path / "record.json"
     records.save(path, record)
     assert path.stat().st_size < 10_000, "beside the names of the failpoints there is little"
-    assert records.load(path).failpoints_never_struck == points()
+    assert records.load(path).failpoints_never_struck == member_points()
     again = records.load(path)
     assert again.simulated_hours == 2.0
     assert (again.seeds, again.faults, again.count) == (record.seeds, {"crash": len(seeds)}, 120)
@@ -214,7 +219,27 @@ def test_a_file_that_is_no_record_is_left_alone(tmp_path: Path, capsys: pytest.C
     assert path.read_text() == '{"seeds": {"3": [1, 2]}}'
 
 
-@pytest.mark.parametrize("how", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.nightly)])
+def test_an_interrupted_campaign_is_saved_and_resumed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Ctrl-C after two seeds, with made-up results in place of worker processes."""
+
+    def two_results(_run: object, jobs: list[Job]) -> Iterator[Result]:
+        yield from (Result(job, 60.0, 1.0, "", 10, 5) for job in jobs[:2])
+        if len(jobs) > 2:
+            raise KeyboardInterrupt
+
+    pool = SimpleNamespace(imap_unordered=two_results)
+    monkeypatch.setattr(campaign, "_workers", lambda _number: nullcontext(pool))
+    path = tmp_path / "record.json"
+    assert main(["--record", str(path), "--seeds", "500"]) == 130
+    assert "STOPPED before the end: 2 seeds" in capsys.readouterr().out
+    assert main(["--record", str(path), "--seeds", "1"]) == 0
+    assert records.load(path).seeds[0].ranges == [(0, 2)]
+
+
+@pytest.mark.nightly  # the same with real processes and signals
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted_it_saves_and_goes_on_where_it_stopped(tmp_path: Path, how: signal.Signals) -> None:
     """Ctrl-C keeps what has been found; the same command takes the next seeds."""
     path = tmp_path / "record.json"

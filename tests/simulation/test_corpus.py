@@ -1,4 +1,4 @@
-"""The fixed worlds of `./scripts/test` keep every promise, and leave no kind of fault and no failpoint out."""
+"""The fixed worlds of `./scripts/test` keep every promise, and leave no kind of fault out."""
 
 from __future__ import annotations
 
@@ -23,9 +23,13 @@ def test_a_world_of_the_corpus(job: Job) -> None:
     assert not result.violation, f"{result.violation}\n{result.detail}\nagain: {job.command} --trace"
 
 
-def test_the_spread_leaves_nothing_out() -> None:
+def test_the_nightly_spread_aims_at_every_failpoint() -> None:
     """When a place of the code that touches the disk is added, the spread may have to become longer."""
-    assert set(points()) == {theme for job in JOBS for theme in themes_of(job.seed, job.themes)}
+    themes = {theme for job in corpus.nightly_jobs() for theme in themes_of(job.seed, job.themes)}
+    assert themes == set(points())
+
+
+def test_the_spread_has_every_kind_of_fault() -> None:
     plans = [make_plan(job.seed, job.settings(), [f"n{n + 1}" for n in range(job.members)]) for job in JOBS]
     assert {fault.kind for plan in plans for fault in plan} == set(FAULTS)
 
@@ -52,4 +56,4 @@ def test_a_finding_becomes_a_member(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     assert len(again) == len(JOBS) + 1
     kept = next(number for number, job in enumerate(again) if job == found)
     assert again[:kept] == JOBS[:kept]
-    assert JOBS[kept].seed == 1000, "the spread comes last"
+    assert JOBS[kept].themes == corpus.THEMES, "the spread comes last"

@@ -6,7 +6,7 @@ from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import World
 
 
-@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("seed", [2, pytest.param(1, marks=pytest.mark.nightly)])
 def test_keepalives_the_batching_delay_and_slow_entries_break_no_promise(seed):
     world = World(
         seed, Settings(driven=True, seconds_per_work=1e-4, operation_every_seconds=0.2, fault_seconds=15.0)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.storage.disk_watch import PROBE_SECONDS
-from deskraft.node.storage.wal import SegmentedLog
 from scripts.tools.simulator.member import SimNode
 from scripts.tools.simulator.nemesis.failpoints import points
 from scripts.tools.simulator.network import HALF_OPEN_SECONDS
@@ -120,25 +119,25 @@ SPARE = [point for point in points() if "prepare_spare:" in point]
 
 
 @pytest.mark.parametrize("point", SPARE)
-def test_a_member_may_die_while_the_next_segment_is_prepared(
-    point: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_member_may_die_while_the_next_segment_is_prepared(point: str) -> None:
     """On its thread beside the journal's, which goes on; the next start makes another one, and nothing is lost."""
-    world = World(5, Settings(faults=(), segment_bytes=64 << 10, calm_seconds=5.0, fault_seconds=20.0))
-    victim = world.nodes["n2"]
-    world.at(3.0, lambda: world.failpoints.arm(point, owner=victim.disk))
-    if "try_to" in point:  # there is no room for it, and the open segment goes on
-        prepare = SegmentedLog.try_to_prepare_spare
-
-        def fill_and_prepare(log: SegmentedLog) -> None:
-            """Not earlier: a snapshot could meet the full disk first."""
-            if log._disk is victim.disk and not world.failpoints.crashed[point]:
-                victim.disk.full = victim.disk.overwrites = True
-            prepare(log)
-
-        world.at(3.0, lambda: monkeypatch.setattr(SegmentedLog, "try_to_prepare_spare", fill_and_prepare))
+    settings = Settings(
+        faults=(), segment_bytes=64 << 10, calm_seconds=3.0, fault_seconds=6.0, assists_failpoints=True
+    )
+    world = World(5, settings)
+    world.at(2.0, lambda: world.failpoints.arm(point))
     world.run()
     assert world.failpoints.crashed[point] == 1
+
+
+@pytest.mark.parametrize("point", [point for point in points() if "SegmentedLog.append:" in point])
+def test_an_idle_leader_may_die_while_it_probes_its_disk(point: str) -> None:
+    world = _world()
+    leader = _leader(world)
+    world.failpoints.arm(point)
+    world.timeline.run_until(world.now + PROBE_SECONDS + REPLACED_SECONDS)
+    assert world.failpoints.crashed[point] == 1
+    assert leader.boots == 2 and leader.alive
 
 
 def test_a_thread_that_hangs_ends_the_member() -> None:

@@ -10,7 +10,7 @@ from scripts.tools.simulator.world import Settings, World
 __all__ = ["real_clock_afterwards"]
 
 
-@pytest.mark.parametrize("members", [3, 5])
+@pytest.mark.parametrize("members", [3, pytest.param(5, marks=pytest.mark.nightly)])
 @pytest.mark.parametrize("seed", range(4))
 def test_any_number_of_disks_is_lost(seed: int, members: int) -> None:
     """The verdict is the world's; its trace says what was left, and what had to come of it."""

@@ -55,7 +55,10 @@ def _write(image: dict[str, bytes], folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.parametrize(("seed", "archives"), [(1, False), (2, False), (3, False), (4, True)])
+@pytest.mark.parametrize(
+    ("seed", "archives"),
+    [(4, True), *(pytest.param(seed, False, marks=pytest.mark.nightly) for seed in (1, 2, 3))],
+)
 def test_what_is_left_is_proved_and_begins_anew(
     seed: int, archives: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator
 
+import pytest
+
+from deskraft.statemachine.accounts.personal_invitations import rules as personal_invitations
 from deskraft.statemachine.booking.bookings import placement
+from deskraft.statemachine.booking.passes.model import Lot
+from deskraft.statemachine.booking.series import rules as series_rules
 from scripts.tools.simulator.workloads.alone import Alone
 from scripts.tools.simulator.world import Settings, World
 
+RESTORED_SHARE = 0.02  # restoring the twin takes most of the time; test_alone.py does it more often
 KINDS = (
     "basket",
     "series",
@@ -82,7 +89,7 @@ def test_staff_does_things_for_others_while_it_is_taken_from_the_desk() -> None:
     assert world.product is not None
     acts = list(world.product.acts)
     for seed in (24, 25):
-        alone = Alone(seed, front_desk=True)
+        alone = Alone(seed, front_desk=True, restored_share=RESTORED_SHARE)
         alone.run(30.0)
         assert alone.product.complaints(alone.state) == []
         acts += alone.product.acts
@@ -101,7 +108,7 @@ def test_staff_does_things_for_others_while_it_is_taken_from_the_desk() -> None:
 def test_no_quota_is_exceeded_while_quotas_change_and_bookings_are_imported() -> None:
     done: Counter[str] = Counter()
     for seed in range(3):
-        alone = Alone(seed, front_desk=seed == 1, quotas=True)
+        alone = Alone(seed, front_desk=seed == 1, quotas=True, restored_share=RESTORED_SHARE)
         alone.run(20.0)
         assert alone.parted == ""
         assert alone.product.complaints(alone.state) == []
@@ -114,7 +121,7 @@ def test_no_quota_is_exceeded_while_quotas_change_and_bookings_are_imported() ->
 
 
 def test_programs_book_while_their_tokens_and_accounts_end() -> None:
-    alone = Alone(3, programs=True)
+    alone = Alone(3, programs=True, restored_share=RESTORED_SHARE)
     alone.run(60.0)
     assert alone.product.complaints(alone.state) == []
     done = {
@@ -124,7 +131,7 @@ def test_programs_book_while_their_tokens_and_accounts_end() -> None:
 
 
 def test_passes_add_up_while_they_are_granted_spent_and_expire() -> None:
-    alone = Alone(1, front_desk=True, passes=True)
+    alone = Alone(1, front_desk=True, passes=True, restored_share=RESTORED_SHARE)
     alone.run(20.0)
     assert alone.parted == ""
     assert alone.product.complaints(alone.state) == []
@@ -134,7 +141,7 @@ def test_passes_add_up_while_they_are_granted_spent_and_expire() -> None:
 
 def test_room_hours_add_up_and_an_unpaid_room_is_found(monkeypatch) -> None:
     def run() -> Alone:
-        alone = Alone(1, passes=True, meetings=True)
+        alone = Alone(1, passes=True, meetings=True, restored_share=RESTORED_SHARE)
         alone.run(20.0)
         assert alone.parted == ""
         return alone
@@ -152,3 +159,48 @@ def test_room_hours_add_up_and_an_unpaid_room_is_found(monkeypatch) -> None:
     monkeypatch.setattr(placement, "charge_new", desks_only)
     alone = run()
     assert "without a pass" in str(alone.product.complaints(alone.state))
+
+
+def _version_4_runs() -> Iterator[Alone]:
+    """Short ones: in a long run all regulars erase their accounts, and little is left to check."""
+    for seed in range(10):
+        alone = Alone(
+            seed, passes=seed % 2 == 0, meetings=True, version_4=True, restored_share=RESTORED_SHARE
+        )
+        alone.run(8.0)
+        yield alone
+
+
+def test_the_commands_of_version_4_keep_their_promises() -> None:
+    kinds = (
+        "meeting-series",
+        "change-series",
+        "decline-series",
+        "invite",
+        "accept-invitation",
+        "import-paid",
+    )
+    unseen = {(kind, "ok") for kind in kinds} | {("accept-invitation", "invitation-ended")}
+    limited_passes_spent = 0
+    for alone in _version_4_runs():
+        assert alone.parted == ""
+        assert alone.product.complaints(alone.state) == []
+        unseen -= {(act.operation.kind, act.operation.outcome.code) for act in alone.product.acts}
+        ledger = alone.state.passes.ledger.values()
+        limited_passes_spent += sum(line.kind == "spent" and line.valid_until > 0 for line in ledger)
+    assert not unseen
+    assert limited_passes_spent
+
+
+@pytest.mark.parametrize(
+    ("owner", "name", "defect", "complaint"),
+    [
+        (series_rules, "write_note", lambda *_: None, "lacks the title"),
+        (personal_invitations, "has_joined", lambda *_: False, "joined twice"),
+        (Lot, "covers", lambda *_: True, "not valid on that date"),
+    ],
+    ids=["title not written", "joined accounts are invited", "passes pay for any date"],
+)
+def test_a_defect_in_a_command_of_version_4_is_found(owner, name, defect, complaint, monkeypatch) -> None:
+    monkeypatch.setattr(owner, name, defect)
+    assert any(complaint in str(alone.product.complaints(alone.state)) for alone in _version_4_runs())

@@ -12,15 +12,11 @@ FRESH = 20  # of each night
 
 @pytest.mark.parametrize(
     "number",
-    [
-        0,
-        1,
-        *(pytest.param(number, marks=pytest.mark.nightly) for number in range(2, FRESH + 2)),
-    ],
+    [0, *(pytest.param(number, marks=pytest.mark.nightly) for number in range(1, FRESH + 2))],
 )
 def test_a_cluster_is_upgraded_while_everything_else_goes_wrong(number: int) -> None:
     """The world itself checks that nothing is lost, that members agree, and that the version has risen in the end."""
-    World(seed_of_run() + number, Settings(upgrades=True)).run()
+    World(seed_of_run() + number, Settings(upgrades=True, fault_seconds=30.0 if number else 15.0)).run()
 
 
 @pytest.mark.nightly

@@ -36,7 +36,7 @@ def test_threads_are_heard_in_order_when_a_pause_is_lifted() -> None:
 
 ONE_RUN = """
 from scripts.tools.simulator.world import Settings, World
-world = World(7, Settings(members=5, fault_seconds=12.0, calm_seconds=5.0))
+world = World(7, Settings(members=5, fault_seconds=12.0, calm_seconds=5.0, operation_every_seconds=0.08))
 world.run()
 print(world.trace_hash, world.network.messages)
 print(*(f"{moment!r} {text}" for moment, text in world.trace.lines), sep="\\n")

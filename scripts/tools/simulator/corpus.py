@@ -1,7 +1,7 @@
 """The worlds that `./scripts/test` runs every time, from `corpus.txt`: the same for whoever runs them, whatever they have changed elsewhere.
 
-First those that showed a defect not long ago, then a spread over every kind of fault and every failpoint. `./scripts/nightly` looks at fresh ones and
-at those of `corpus_nightly.txt`, and `./scripts/nightly --keep SEED` adds what it found.
+First those that showed a defect not long ago, then a spread over every kind of fault. `./scripts/nightly` looks at fresh ones and
+at those of `corpus_nightly.txt`, which aim at every failpoint, and `./scripts/nightly --keep SEED` adds what it found.
 """
 
 from __future__ import annotations
