@@ -45,6 +45,7 @@ from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
+from deskraft.statemachine.booking.rooms.model import DeclineAsGuest
 from deskraft.statemachine.booking.series.model import BookSeries, SeriesResult
 from deskraft.statemachine.booking.waitlist.model import (
     WaiterPromoted,
@@ -539,8 +540,8 @@ def _sessions(acts: list[Act], events: list[tuple[EventPosition, Event]]) -> lis
     found = []
     for act, place in done:
         began = opened.get(act.session)
-        if place is None or began is None:
-            continue
+        if place is None or began is None or isinstance(act.operation.command, DeclineAsGuest):
+            continue  # a guest declines by a link, whatever session the request carries
         if any(user_id == act.person and began < end < place for end, user_id in ends):
             found.append(f"{act.operation.key} was accepted from a session that had ended")
         one_time = [reset for at, user_id, reset in resets if user_id == act.person and at < place]
