@@ -16,8 +16,10 @@ from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.asyncio_driver import IDLE_TICK_SECONDS, PROGRAM, TICK_SECONDS, Driver
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring
+from deskraft.node.delivery.feed_share import FeedShare
 from deskraft.node.measured_core import Measurements
 from deskraft.node.observed_events import ObservedEvent
+from deskraft.node.raft.command_costs import account_name
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.membership import Change, MemberEntry, Role
 from deskraft.node.raft.program import Program
@@ -78,6 +80,7 @@ class Member:
         self.stopping = False
         self._futures: dict[int, asyncio.Future[Outcome]] = {}
         self._give_up_at: dict[int, float] = {}  # by request id
+        self._feed_share = FeedShare()
         self._readers: dict[int, _Readers] = {}  # by the token of the question that they share
         self._asked_at: dict[int, float] = {}  # by the same token
         self._open_read = 0  # the token that who comes now may share; 0: none
@@ -286,21 +289,22 @@ class Member:
         version = pipeline.core.state.version
         if (later := needed(command, version)) > version:
             raise NotYetError(later, upgrades.waits_for(self._driver.core, later))
-        request_id = self._driver.random.getrandbits(63)
+        request_id, now_ms = self._driver.random.getrandbits(63), pipeline.core.now_ms()
         plain = Envelope(
             request_id,
             scope,
             node_key(request_id) if key is None else key,
             fingerprint,
             KEEP_NODE_KEY_MS if key is None else KEEP_CLIENT_KEY_MS,
-            pipeline.core.now_ms() + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,
+            now_ms + int(timeout_seconds * 1000) + DEADLINE_SLACK_MS,
             session_id,
             command,
         )
+        self._feed_share.admit(pipeline.core.state, plain, now_ms)
         envelope = encode_envelope(plain if origin is None else attributed(plain, origin), version)
         if len(envelope) > MAX_COMMAND_BYTES:
             raise ValueError(f"a command of {len(envelope)} bytes is over the limit of {MAX_COMMAND_BYTES}")
-        if not pipeline.core.execute(request_id, envelope, timeout_seconds):
+        if not pipeline.core.execute(request_id, envelope, timeout_seconds, account_name(plain)):
             raise OverloadedError("too many commands are pending on this node")
         future: asyncio.Future[Outcome] = self._loop.create_future()
         if not self._watching:

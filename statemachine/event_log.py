@@ -143,6 +143,11 @@ class EventLog:
         """How many of the kept events come after a place."""
         return len(self._rows) - self._count_through(place)
 
+    def sample(self, newest: int, count: int) -> list[LoggedEvent]:
+        """About `count` evenly spaced events among the `newest` ones. They are not redacted."""
+        end = len(self._rows)
+        return [self._rows.slice(at, 1)[0] for at in range(end - newest, end, max(1, newest // count))]
+
     def has(self, place: EventPosition) -> bool:
         """Whether this is a valid reader position: at an event, at the beginning, or where the window was cut."""
         if place in (BEGINNING, self.lost_through):

@@ -16,7 +16,7 @@ from collections.abc import Callable
 
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.dispatch import RULES
-from deskraft.statemachine.protocol import decode_envelope
+from deskraft.statemachine.protocol import Envelope, decode_envelope
 
 WORK_SECONDS = 1e-6  # of one unit of `ApplyContext.work`
 UNKNOWN_SECONDS = 0.001  # assumed for a command type that no account has sent yet
@@ -27,6 +27,15 @@ MAX_WINDOW = 256
 WINDOW_GROWTH = 4  # times the number that were in flight
 WINDOW_IDLE_SECONDS = 1.0  # after so long without a command, the window starts over
 MAX_COST_ROWS = 20_000  # beyond it: the least recently used row is dropped, and counts as not measured
+
+
+def account_name(envelope: Envelope) -> str:
+    """Whom admission charges for a command.
+
+    Without a session the caller chooses the scope, as in `login:ann`, so all scopes of one prefix count as one account. Each of the nodes'
+    own tasks has a prefix to itself.
+    """
+    return envelope.scope if envelope.session_id else ":" + envelope.scope.partition(":")[0]
 
 
 class Cost:
@@ -82,16 +91,12 @@ class CostTable:
         return len(self._rows)
 
     def row(self, data: bytes) -> Cost:
-        """The estimate for an encoded envelope.
-
-        Without a session the caller chooses the scope, as in `login:ann`, so all scopes of one prefix count as one account. Each of the
-        nodes' own tasks has a prefix to itself.
-        """
+        """The estimate for an encoded envelope."""
         try:
             envelope = decode_envelope(data)
         except ValueError:
             return self._malformed
-        account = envelope.scope if envelope.session_id else ":" + envelope.scope.partition(":")[0]
+        account = account_name(envelope)
         kind, size_class = type(envelope.command), len(data).bit_length()
         key = (account, kind, size_class)
         if (cost := self._rows.get(key)) is not None:

@@ -27,7 +27,7 @@ from deskraft.node.raft import messages as m
 from deskraft.node.raft.admission import Admission
 from deskraft.node.raft.bootstrap import BootstrapCheck
 from deskraft.node.raft.cluster_clock import ClusterClock, leap_days
-from deskraft.node.raft.command_costs import EntryMeter
+from deskraft.node.raft.command_costs import EntryMeter, account_name
 from deskraft.node.raft.consistency_check import ConsistencyCheck
 from deskraft.node.raft.digest_check import CHECKPOINT_EVERY, DigestCheck
 from deskraft.node.raft.digest_history import DigestHistory
@@ -431,9 +431,9 @@ class Core:
         if not self.guard.leading and self.guard.engine.leader_id() == peer_id:
             self.elections.leader_lost(self._monotonic())
 
-    def execute(self, request_id: int, envelope: bytes, timeout_seconds: float) -> bool:
+    def execute(self, request_id: int, envelope: bytes, timeout_seconds: float, account: str = "") -> bool:
         """Submit a local command; its result appears as `CommandResult` or `Fail`. False: too many are pending."""
-        return self.requests.add(request_id, envelope, self._monotonic() + timeout_seconds)
+        return self.requests.add(request_id, envelope, self._monotonic() + timeout_seconds, account=account)
 
     def read(self, token: int) -> None:
         """A linearizable read; its turn appears as `ReadReady`."""
@@ -890,7 +890,13 @@ class Core:
                 self._effects.append(CommandResult(request_id, outcome))
             else:
                 # The log that would show whether it was applied is gone, so from now on its outcome may be unknown.
-                self.requests.add(request_id, envelope, self._monotonic() + seconds_left, maybe_logged=True)
+                self.requests.add(
+                    request_id,
+                    envelope,
+                    self._monotonic() + seconds_left,
+                    maybe_logged=True,
+                    account=account_name(decoded),
+                )
         for token in old.reads.tokens():
             self.reads.add(token)
 

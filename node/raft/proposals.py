@@ -11,6 +11,8 @@ served in turn, each in its own order, and each has only a limited estimated cos
 (`node.raft.command_costs`). An entry takes about as much as its work budget allows, so `busy` is rare. A
 command that got it is logged once more, in a place where it can start.
 
+In both, an account may take as much space as stays free (`QUEUE_SHARE`), so others always find some.
+
 A command that has waited MAX_QUEUED_SECONDS is refused. Otherwise a long queue sustains itself:
 callers time out and retry while the leader works on abandoned requests. (Bronson et al., "Metastable Failures
 in Distributed Systems", HotOS 2021.)
@@ -27,11 +29,13 @@ from deskraft.node.raft.command_costs import WORK_SECONDS, Cost, CostTable, Entr
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.messages import Forward, Message, Refused
 from deskraft.statemachine.limits import ENTRY_WORK
+from deskraft.statemachine.shares import exceeds_share
 from deskraft.statemachine.state import Applied
 
 MAX_PENDING = 8_192  # commands of this node's own clients; beyond: overloaded
 MAX_QUEUED = 32_768  # commands waiting on the leader; beyond: overloaded
 MAX_QUEUED_BYTES = 32 << 20
+QUEUE_SHARE = 1  # of those three, one account may hold as much as stays free; beyond: overloaded
 # Well below what a request may take (`api.core.routing.dispatcher`), and below the time in which a leader that hands over must empty its queue.
 MAX_QUEUED_SECONDS = 0.5
 MAX_COMMAND_BYTES = 256 << 10
@@ -56,9 +60,10 @@ Failure = Literal["unavailable", "unknown", "overloaded", "no-room"]
 
 
 class _Pending:
-    __slots__ = ("busy_outcomes", "deadline", "envelope", "maybe_logged", "overloaded", "sent_to")
+    __slots__ = ("account", "busy_outcomes", "deadline", "envelope", "maybe_logged", "overloaded", "sent_to")
 
-    def __init__(self, envelope: bytes, deadline: float, maybe_logged: bool) -> None:
+    def __init__(self, envelope: bytes, deadline: float, maybe_logged: bool, account: str) -> None:
+        self.account = account
         self.envelope = envelope
         self.deadline = deadline
         self.sent_to: tuple[str, int] | None = None  # (leader, term) of the attempt under way
@@ -76,6 +81,7 @@ class PendingCommands:
         self._send = send
         self._submit = submit
         self._pending: dict[int, _Pending] = {}
+        self._counts: dict[str, int] = {}  # of the pending ones, by account
         self._unsent: dict[int, None] = {}  # of the pending ones, in the order in which they go out
         self._retry_at = 0.0
         # refused for load, and when each is sent again: the others do not wait
@@ -86,18 +92,30 @@ class PendingCommands:
     def __len__(self) -> int:
         return len(self._pending)
 
-    def add(self, request_id: int, envelope: bytes, deadline: float, *, maybe_logged: bool = False) -> bool:
-        """Take a command; False when too many are pending. `maybe_logged`: an earlier attempt may be in a log."""
-        if len(self._pending) >= MAX_PENDING:
+    def add(
+        self,
+        request_id: int,
+        envelope: bytes,
+        deadline: float,
+        *,
+        maybe_logged: bool = False,
+        account: str = "",
+    ) -> bool:
+        """Take a command; False when too many are pending, in all or of a named account. `maybe_logged`: an earlier attempt may be in a log."""
+        count = self._counts.get(account, 0) + 1
+        if exceeds_share(count if account else 0, len(self._pending) + 1, MAX_PENDING, QUEUE_SHARE):
             return False
-        self._pending[request_id] = _Pending(envelope, deadline, maybe_logged)
+        self._counts[account] = count
+        self._pending[request_id] = _Pending(envelope, deadline, maybe_logged, account)
         self._unsent[request_id] = None
         return True
 
     def done(self, request_id: int) -> bool:
         """The command's entry was applied here; True when it was one of ours and nobody has answered it yet."""
-        if self._pending.pop(request_id, None) is None:
+        if (pending := self._pending.pop(request_id, None)) is None:
             return False
+        if count := self._counts.pop(pending.account) - 1:
+            self._counts[pending.account] = count
         self._unsent.pop(request_id, None)
         self._delayed.pop(request_id, None)
         return True
@@ -115,7 +133,7 @@ class PendingCommands:
             pending = self._pending.get(request_id)
             if pending is not None and pending.sent_to is not None:
                 if message.no_room and not pending.maybe_logged:
-                    del self._pending[request_id]
+                    self.done(request_id)
                     self.failed.append((request_id, "no-room"))
                     continue
                 pending.sent_to = None
@@ -220,11 +238,12 @@ class _Queued(NamedTuple):
 class _Account:
     """The commands of one account on the leader."""
 
-    __slots__ = ("in_flight", "in_flight_seconds", "name", "paused_until", "queue")
+    __slots__ = ("in_flight", "in_flight_seconds", "name", "paused_until", "queue", "size_bytes")
 
     def __init__(self, name: str) -> None:
         self.name = name
         self.queue: deque[_Queued] = deque()
+        self.size_bytes = 0  # of the queue
         self.in_flight = 0
         self.in_flight_seconds = 0.0  # estimated
         self.paused_until = 0.0
@@ -254,22 +273,37 @@ class ProposalQueue:
         return self._count
 
     def add(self, origin: str, request_ids: list[int], envelopes: list[bytes], now: float) -> Refused | None:
-        """Take commands of a member, or refuse all of them when there is no room. Raises ProtocolError."""
+        """Take commands of a member, and refuse those for which their account has no room. Raises ProtocolError."""
         if len(request_ids) != len(envelopes) or max(map(len, envelopes), default=0) > MAX_COMMAND_BYTES:
             # One command over its limit would make an entry that neither a frame nor a message can carry.
             raise ProtocolError(f"{origin} forwarded commands without ids or over the limit")
-        size_bytes = sum(map(len, envelopes))
-        if self._count + len(envelopes) > MAX_QUEUED or self._size_bytes + size_bytes > MAX_QUEUED_BYTES:
-            return Refused(request_ids, overloaded=True)
+        # Up to half, no account can exceed its share.
+        is_crowded = self._count + len(envelopes) > MAX_QUEUED // (QUEUE_SHARE + 1) or self._size_bytes + sum(
+            map(len, envelopes)
+        ) > MAX_QUEUED_BYTES // (QUEUE_SHARE + 1)
+        refused: list[int] = []
         for request_id, envelope in zip(request_ids, envelopes, strict=True):
             cost = self.costs.row(envelope)
             if (account := self._accounts.get(cost.account)) is None:
                 account = self._accounts[cost.account] = _Account(cost.account)
+            size_bytes = len(envelope)
+            if is_crowded and not self._has_room(account, size_bytes):
+                refused.append(request_id)
+                continue
             account.queue.append(_Queued(origin, request_id, envelope, now, cost))
+            account.size_bytes += size_bytes
             self._waiting[account.name] = account
-        self._count += len(envelopes)
-        self._size_bytes += size_bytes
-        return None
+            self._count += 1
+            self._size_bytes += size_bytes
+        return Refused(refused, overloaded=True) if refused else None
+
+    def _has_room(self, account: _Account, size_bytes: int) -> bool:
+        return not (
+            exceeds_share(len(account.queue) + 1, self._count + 1, MAX_QUEUED, QUEUE_SHARE)
+            or exceeds_share(
+                account.size_bytes + size_bytes, self._size_bytes + size_bytes, MAX_QUEUED_BYTES, QUEUE_SHARE
+            )
+        )
 
     def take_batch(self, index: int, now: float, has_backlog: Callable[[], bool]) -> list[bytes]:
         """The envelopes of the entry at `index`, from each account in turn; none when all have to wait.
@@ -323,7 +357,7 @@ class ProposalQueue:
 
     def _take(self, account: _Account) -> None:
         """Remove the account's first command, and move the account to the back of the line."""
-        account.queue.popleft()
+        account.size_bytes -= len(account.queue.popleft().envelope)
         del self._waiting[account.name]
         if account.queue:
             self._waiting[account.name] = account
@@ -374,6 +408,7 @@ class ProposalQueue:
                 command = account.queue.popleft()
                 self._count -= 1
                 self._size_bytes -= len(command.envelope)
+                account.size_bytes -= len(command.envelope)
                 by_origin.setdefault(command.origin, []).append(command.request_id)
             if not account.queue:
                 self._waiting.pop(account.name, None)

@@ -12,7 +12,7 @@ import pytest
 
 from deskraft.node.raft import command_costs, proposals
 from deskraft.node.raft.command_costs import INITIAL_WINDOW, CostTable
-from deskraft.node.raft.proposals import ProposalQueue
+from deskraft.node.raft.proposals import PendingCommands, ProposalQueue
 from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.protocol import Envelope, encode_envelope
@@ -184,3 +184,40 @@ def test_the_tables_are_bounded(monkeypatch):
     queue.refuse_all()
     assert not queue
     assert not queue._accounts
+
+
+def test_the_work_budget_bounds_a_type_that_turns_costly_in_an_open_window(monkeypatch):
+    cluster = Cluster(monkeypatch, charges=True)
+    for _ in range(5):
+        cluster.results(cluster.send("eve", ordinary(0.05), 300))
+    cluster.results(cluster.send("eve", ordinary(22), 300))
+    assert max(cluster.entry_ms.values()) == 22
+
+
+def test_one_account_cannot_fill_the_pending_commands_of_a_node():
+    pending = PendingCommands(lambda *_: None, lambda *_: [])
+    ids = count()
+
+    def fill(account: str) -> int:
+        return sum(pending.add(next(ids), b"x", 1.0, account=account) for _ in range(proposals.MAX_PENDING))
+
+    for _ in range(2):
+        assert (fill("eve"), fill("bob")) == (proposals.MAX_PENDING // 2, proposals.MAX_PENDING // 4)
+        pending.expire(1.0)
+        assert not pending._counts
+
+
+@pytest.mark.parametrize("limit", ["MAX_QUEUED", "MAX_QUEUED_BYTES"])
+def test_one_account_cannot_fill_the_leaders_queue(monkeypatch, limit):
+    scopes = ["eve"] * 30 + ["ann"]
+    ids = list(range(1_000, 1_000 + len(scopes)))
+    envelopes = [
+        encoded(request_id, scope, ordinary(1)) for request_id, scope in zip(ids, scopes, strict=True)
+    ]
+    monkeypatch.setattr(proposals, limit, 20 if limit == "MAX_QUEUED" else 20 * len(envelopes[0]))
+    queue = ProposalQueue()
+    for index in range(2):
+        assert queue.add("n2", ids, envelopes, 0.0).request_ids == ids[10:30]
+        assert envelopes[-1] in queue.take_batch(index, 0.0, lambda: False)
+        queue.refuse_overdue(1.0, overloaded=True)
+        queue.release(index)

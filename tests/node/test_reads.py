@@ -382,9 +382,9 @@ def test_how_a_command_ends_without_an_outcome() -> None:
 def test_a_full_queue_says_overloaded(monkeypatch: pytest.MonkeyPatch) -> None:
     """Limits have answers: the member's own at once, the leader's at the deadline, and nothing of it was executed."""
     monkeypatch.setattr(requests_module, "MAX_PENDING", 20)
-    monkeypatch.setattr(requests_module, "MAX_QUEUED", 10)
     table = Table()
     leader = table.bootstrapped()
+    monkeypatch.setattr(requests_module, "MAX_QUEUED", 0)
     one = table.followers(leader)[0]
     node = table.nodes[one]
     taken = [node.execute(100 + number, register(f"user{number}"), 0.5) for number in range(25)]
@@ -392,6 +392,7 @@ def test_a_full_queue_says_overloaded(monkeypatch: pytest.MonkeyPatch) -> None:
     table.run(1.5)
     assert set(node.failures.values()) == {"overloaded"}
     assert len(leader.state.accounts.users) == 1
+    monkeypatch.setattr(requests_module, "MAX_QUEUED", 10)
     assert table.execute(one, 200, register("ann")).ok, "afterwards there is room again"
 
 
@@ -439,10 +440,10 @@ def test_a_leader_that_stops_leading_refuses_what_it_has_not_proposed() -> None:
 
 
 def test_the_leaders_queue_is_bounded_in_bytes() -> None:
-    """All of a forwarded group is taken or none; a batch makes room for as much again."""
+    """One account gets half; a batch makes room for as much again."""
     queue = ProposalQueue()
     large = bytes(requests_module.MAX_COMMAND_BYTES)
-    fitting = requests_module.MAX_QUEUED_BYTES // len(large)
+    fitting = requests_module.MAX_QUEUED_BYTES // len(large) // 2
     assert queue.add("n2", list(range(fitting)), [large] * fitting, 0.0) is None
     assert queue.add("n2", [900, 901], [b"x", b"y"], 0.0) == m.Refused([900, 901], overloaded=True)
     assert queue.take_batch(3, 0.0, lambda: False) == [large] * INITIAL_WINDOW

@@ -1,0 +1,89 @@
+"""Keeps one account from pushing other people's undelivered events out of the feed.
+
+The feed drops its oldest events, even those that a lagging sink has not taken. That *backlog* is shared like a table: an account may hold as
+many of its events as the feed has room left, and always MIN_EVENTS. Beyond that, the node that takes a write refuses it before the log.
+
+Only the last day's events count, so ordinary use never adds up to a share, however long a sink is away. Paused and disabled sinks do not
+count, and administrators are exempt, so they can import, and can pause the sink. Nothing here is replicated.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from deskraft.node.replica import OverloadedError
+from deskraft.statemachine.accounts.factors.model import PasskeyLogIn
+from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
+from deskraft.statemachine.accounts.sso.model import ProviderLogIn
+from deskraft.statemachine.accounts.tokens.model import RevokeToken
+from deskraft.statemachine.accounts.users.model import EndSessions
+from deskraft.statemachine.delivery.sinks.eviction import account_of
+from deskraft.statemachine.dispatch import grows
+from deskraft.statemachine.limits import FEED_EVENTS_KEPT
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.state import State
+
+MIN_EVENTS = 10_000  # undelivered events of a day that an account may always have
+RELEASE_FACTOR = 2  # commands that store nothing, such as cancellations, go on until so many times the share
+WINDOW_MS = 24 * 3600 * 1000  # older events count against no account
+REFRESH_MS = 100  # between two estimates
+SAMPLES = 500  # events examined for an estimate, which keeps it to about a millisecond
+
+_NEVER_REFUSED = (CloseSession, EndSessions, RevokeToken)  # they stop a stolen token's flood
+
+
+class FeedShare:
+    """One node's estimate of the accounts that exceed their share of the backlog."""
+
+    def __init__(self) -> None:
+        self._estimated_at_ms = -REFRESH_MS
+        self._usage: dict[str, float] = {}  # as a multiple of the share; only those above 1
+
+    def admit(self, state: State, envelope: Envelope, now_ms: int) -> None:
+        """Raises OverloadedError if the sender has too many undelivered events. A retry of an applied command still gets its outcome."""
+        if abs(now_ms - self._estimated_at_ms) >= REFRESH_MS:
+            self._estimated_at_ms, self._usage = now_ms, _usage(state, now_ms)
+        if not self._usage or isinstance(envelope.command, _NEVER_REFUSED):
+            return
+        user = state.accounts.users.get(_sender(state, envelope))
+        if user is None or user.role == "admin" or state.outcome_of(envelope.scope, envelope.key) is not None:
+            return
+        # Some events of a deputy's commands name only the owner, such as notices to attendees.
+        owners = state.accounts.represents.get(user.id, ())
+        usage = sum(used for account, used in self._usage.items() if account == user.id or account in owners)
+        if usage > (1 if grows(envelope.command) else RELEASE_FACTOR):
+            raise OverloadedError(
+                "too many changes of this account are waiting to be delivered by email or webhook; try again "
+                "later, or ask an administrator to check the deliveries"
+            )
+
+
+def _usage(state: State, now_ms: int) -> dict[str, float]:
+    """The accounts above their share, by a sample of the backlog."""
+    cursors = [sink.cursor for sink in state.outbox.sinks.values() if sink.state == "active"]
+    backlog = state.feed.count_after(min(cursors)) if cursors else 0
+    share = max(MIN_EVENTS, FEED_EVENTS_KEPT - backlog)
+    if backlog <= share:
+        return {}
+    sample = state.feed.sample(backlog, SAMPLES)
+    counts = Counter(
+        getattr(event, "by_user_id", "") or account_of(event)
+        for _, _, event in sample
+        if event.at_ms > now_ms - WINDOW_MS
+    )
+    usage = {account: count * backlog / (len(sample) * share) for account, count in counts.items() if account}
+    return {account: used for account, used in usage.items() if used > 1}
+
+
+def _sender(state: State, envelope: Envelope) -> str:
+    """The id of the user behind a command, log-ins and refreshes included; "" for none."""
+    match envelope.command:
+        case OpenSession(user_id=user_id) | PasskeyLogIn(user_id=user_id):
+            return user_id
+        case RotateSession(target_session_id=session_id):
+            session = state.accounts.sessions.get(session_id)
+            return "" if session is None else session.user_id
+        case ProviderLogIn(claims=claims):
+            identity = state.sso.identities.get((claims.provider_id, claims.subject))
+            return "" if identity is None else identity.user_id
+    return envelope.scope if envelope.session_id else ""
