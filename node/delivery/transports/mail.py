@@ -29,6 +29,7 @@ from deskraft.node.delivery.mail import content as mail_content
 from deskraft.node.delivery.mail.address_confirmation import SERIES_MARK, AddressCodes, RefusalLinks
 from deskraft.node.delivery.mail.assignments import assignment_email
 from deskraft.node.delivery.mail.content import MailContent
+from deskraft.node.delivery.mail.deputy_limit import OVER_DEPUTY_LIMIT, DeputyMails
 from deskraft.node.delivery.mail.meetings import (
     InvitationEvent,
     MeetingEvent,
@@ -43,7 +44,7 @@ from deskraft.node.delivery.mail.series import (
     series_bookings,
     series_email,
 )
-from deskraft.node.delivery.transports import Delivered, Delivery, Result, Retry
+from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.smtp import ATTEMPT_SECONDS, MailServer
 from deskraft.node.replica import UnavailableError
 from deskraft.statemachine.accounts.deletion.model import AccountLapsing
@@ -104,6 +105,7 @@ class MailTransport:
         self._refusals = RefusalLinks(secret)
         self._invitations = DerivedSecrets(secret, INVITATION)
         self._resets = DerivedSecrets(secret, RESET)
+        self._deputy_mails = DeputyMails()
         self._smtp = smtp
         self._server = MailServer(smtp, self._sender.addr_spec)
 
@@ -117,6 +119,8 @@ class MailTransport:
         if settings is None:
             return Delivered()
         event = delivery.event
+        if self._deputy_mails.is_spent(delivery):
+            return Rejected(OVER_DEPUTY_LIMIT)
         if isinstance(event, ReportDue):
             try:
                 email = await report_of(
@@ -129,7 +133,10 @@ class MailTransport:
         if email is None:
             return Delivered()
         make = self._mail(delivery, settings, email)
-        return await self._server.send(settings.address, await asyncio.to_thread(make))
+        result = await self._server.send(settings.address, await asyncio.to_thread(make))
+        if isinstance(result, Delivered):
+            self._deputy_mails.count(delivery)
+        return result
 
     async def send_test(self, address: str, language: Language, name: str, now_ms: int) -> tuple[bool, str]:
         """Send a test mail; whether it was accepted, and the server's reply. It logs in afresh and leaves real deliveries unaffected."""

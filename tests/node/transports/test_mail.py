@@ -10,10 +10,13 @@ import pytest
 
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.keyring import Keyring
+from deskraft.node.delivery.mail import deputy_limit
 from deskraft.node.delivery.mail.address_confirmation import AddressCodes, RefusalLinks
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.mail import MailTransport
+from deskraft.statemachine.accounts.choices.model import SetDeputies
 from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
@@ -28,7 +31,7 @@ from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.protocol import Command, encode_batch
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.versions import VERSION
-from scripts.tools.model.builders import FREE_CELL, HOUR, World
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, World
 from scripts.tools.servers.calendar_client import CalendarClient
 from scripts.tools.servers.mail_server import MailServer, Received, mail_server
 from tests.statemachine.test_series import give_up, plan, shift
@@ -296,3 +299,21 @@ async def test_a_late_mail_about_a_series_omits_what_was_cancelled(post: Post) -
     await post.transport.deliver(Delivery(SINK, place, event, {}, 2, world.now_ms, world.state))
     subject = post.server.received[-1].message["Subject"]
     assert subject == "Booked: A1, HQ · 22 January 2027, 13:00 (UTC+3) and 2 more"
+
+
+async def test_a_deputy_cannot_flood_the_owners_mailbox(post: Post, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(deputy_limit, "MAX_DEPUTY_MAILS_PER_USER", 2)
+    await post.listens("ann")
+    await post.do(SetDeputies(("bob",)))
+
+    async def book_and_cancel(booking_id: str, user: str) -> int:
+        mails = await post.do(BookFor("ann", "", "", post.world.booking(booking_id)), user)
+        return len(mails + await post.do(CancelBooking(booking_id), user))
+
+    assert [await book_and_cancel(f"bob{number}", "bob") for number in range(2)] == [2, 0]
+    assert post.results == [Rejected(deputy_limit.OVER_DEPUTY_LIMIT)]
+    post.world.now_ms += DAY_MS
+    assert len(await post.carry()) == 1, "a replay on the next day"
+    post.world.now_ms -= DAY_MS
+    for user in "ann", "root":
+        assert [await book_and_cancel(f"{user}{number}", user) for number in range(2)] == [2, 2]
