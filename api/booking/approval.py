@@ -25,7 +25,7 @@ from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingView, RequestsView, RequestView, SeriesAnsweredView
 
-MAX_REQUESTS_SHOWN = 500  # the first ones; the others come when these are answered
+MAX_REQUESTS_SHOWN = 500  # the member with the most loses their latest; those come when these are answered
 SCANNED_A_TURN = 5_000
 
 
@@ -40,19 +40,21 @@ ROUTES = Routes()
     problems=("forbidden", "not-found"),
 )
 async def requests(context: RequestContext, _: None) -> web.Response:
-    """The first 500, by start."""
+    """Up to 500, by start. With more, the latest of the members who have the most are left out."""
     state, space = await staffed_space(context)
     bookings, waiting = state.bookings.by_id, state.requests.open
-    here = [
-        (booking.start_cell, booking.id)
-        async for each in paced(list(waiting), SCANNED_A_TURN)
-        if (booking := bookings.get(each)) is not None and booking.space_id == space.id
-    ]
-    first = [each for _, each in heapq.nsmallest(MAX_REQUESTS_SHOWN, here)]
+    by_user: dict[str, list[tuple[int, str]]] = {}
+    async for booking_id in paced(list(waiting), SCANNED_A_TURN):
+        if (booking := bookings.get(booking_id)) is not None and booking.space_id == space.id:
+            by_user.setdefault(booking.user_id, []).append((booking.start_cell, booking_id))
+    ranked = (
+        ranking for own in by_user.values() for ranking in enumerate(heapq.nsmallest(MAX_REQUESTS_SHOWN, own))
+    )
+    shown = sorted(request for _, request in heapq.nsmallest(MAX_REQUESTS_SHOWN, ranked))
     items = [
-        _view(state, space, waiting[each])
-        for each in first
-        if each in waiting and bookings[each].space_id == space.id
+        _view(state, space, waiting[booking_id])
+        for _, booking_id in shown
+        if booking_id in waiting and bookings[booking_id].space_id == space.id
     ]
     return json_response(RequestsView(space.id, space.timezone, items), context.index)
 

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
+from deskraft.api.booking import approval
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
 
@@ -89,3 +92,17 @@ async def test_a_zone_can_ask_for_it_alone(node: Node) -> None:
     alice = await node.user()
     assert (await booked(node, alice))["status"] == "requested"
     assert (await booked(node, alice, seat_id="A2"))["status"] == "confirmed"
+
+
+async def test_one_member_cannot_fill_the_list_of_requests(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(approval, "MAX_REQUESTS_SHOWN", 3)
+    await require_approval(node)
+    eve, bob, clerk = await node.user("eve"), await node.user("bob"), await a_clerk(node)
+    ids = [
+        (await booked(node, token, starts_at=f"2026-12-01T{hour}:00:00+03:00", slots=1))["id"]
+        for hour, token in enumerate([eve] * 4 + [bob], 10)
+    ]
+    items = (await (await node.get(REQUESTS, clerk)).json())["items"]
+    assert [item["id"] for item in items] == [ids[0], ids[1], ids[4]]
