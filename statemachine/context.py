@@ -31,6 +31,14 @@ class Verdict(NamedTuple):
     violation: Limit | None
 
 
+class Upcoming(NamedTuple):
+    """When a user's upcoming bookings of one space and kind end, in order, as of `BookingStore.edits` and so many bookings of theirs."""
+
+    edits: int
+    bookings: int
+    end_cells: list[int]
+
+
 class ApplyContext:
     """The log entry being applied: where changes get their names, and where events gather."""
 
@@ -43,6 +51,7 @@ class ApplyContext:
         "may_start",
         "now_ms",
         "refunded_groups",
+        "upcoming",
         "verdicts",
         "work",
     )
@@ -57,6 +66,8 @@ class ApplyContext:
         self.may_start = True  # whether the budget admits the current command
         # By user and waitlist entry. Cleared before each command; a rule that changes a user's bookings or limits removes theirs.
         self.verdicts: dict[str, dict[str, Verdict]] = {}
+        # By user, space and whether of rooms. Cleared before each command, whose items then share one scan of the user's bookings.
+        self.upcoming: dict[tuple[str, str, bool], Upcoming] = {}
         self.refunded_groups: dict[str, None] = {}  # got passes back; their waiting members are served next
         self.deferred_users: set[str] = set()  # all of whose waitlist entries were deferred since `allow`
 

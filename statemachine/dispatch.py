@@ -82,6 +82,7 @@ def run(tables: Tables, context: ApplyContext, envelope: Envelope, rule: Rule) -
     """Apply a command that passed the checks, and record who sent it."""
     accounts, audit, user_id = tables.accounts, tables.audit, envelope.scope
     context.verdicts.clear()
+    context.upcoming.clear()
     token = accounts.tokens.get(envelope.session_id) if rule.session else None
     if token is not None:
         audit.token = envelope.session_id

@@ -35,6 +35,8 @@ MAX_BREAK_GLASS = 10  # administrators who keep their passwords: invalid-body
 MAX_APPLICANTS = 1_000  # first log-ins that wait for approval: the oldest is forgotten
 APPLICANT_MS = 14 * 24 * 3600 * 1000  # how long a first log-in waits for approval
 MAX_USED_FLOWS = 100_000  # finished single sign-ons kept to refuse replays; the oldest is deleted
+# Single sign-ons of one person in a day that are let in while over half of MAX_USED_FLOWS is taken: sso-failed.
+MAX_CROWDED_FLOWS_PER_USER = 50
 USED_FLOW_MS = 15 * 60 * 1000  # how long a finished single sign-on is kept; it has expired by then
 MAX_TOKENS = 100_000  # access tokens of all users: too-many-tokens
 MAX_TOKENS_PER_USER = 50  # too-many-tokens
@@ -101,6 +103,8 @@ MAX_PENDING_CHANGES = 100  # changes of spaces whose bookings are left to later 
 MAX_ZONE_DATA_KEPT = 16  # versions of one time zone's offsets: the oldest is forgotten
 MAX_GIVEN_UP = 500  # bookings cancelled by one request: too-many-affected
 MAX_BOOKING_CELLS = 7 * 288  # off-grid; bounds the days that one booking touches
+# Bookings of one user that are not archived yet, cancelled ones included; from version 4: too-many-bookings.
+MAX_BOOKINGS_PER_USER = 100_000
 MAX_BASKET_ITEMS = 20  # seats and times in one request: invalid-body
 MAX_WAITING = 50_000  # waitlist entries in all: waitlist-full
 MAX_WAITING_PER_USER = 20  # too-many-waiting
@@ -166,8 +170,13 @@ MAX_MAIL_OPENING_CHARS = 1_000  # of a custom opening paragraph: invalid-body
 MAX_MONTH = 12 * 30_000  # of a report: malformed
 BURST_MS = 5 * 60 * 1000  # batching delay for notices of colleagues' bookings and pending approvals
 MAX_REMIND_MINUTES = 7 * 24 * 60  # before the start of a booking: invalid-body
+# A user's upcoming bookings whose reminders follow a new lead time, from version 4; those made later keep theirs.
+MAX_RESCHEDULED_AT_ONCE = 10_000
 MAX_ADDRESSES_PER_DAY = 5  # confirmation codes that one user can request in a day: too-many-addresses
 MAX_CODES_PER_ADDRESS = 5  # per day, from all users: too-many-codes
+COUNTED_CODES_PER_USER = (
+    3  # of one user's codes to a mailbox in a day, only so many count against MAX_CODES_PER_ADDRESS
+)
 MAX_CODES_PER_NETWORK = 50  # asked for by one client address in a day: too-many-from-network
 MAX_CODE_ROWS = 200_000  # mailboxes and networks that are counted: too-many-notifications
 MAX_DECLINED = 100_000  # mailboxes that opted out of codes; the oldest is deleted

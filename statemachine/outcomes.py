@@ -145,6 +145,7 @@ Code = Literal[
     "beyond-horizon",
     "too-long",
     "too-many-live",
+    "too-many-bookings",  # in all spaces, whatever their policies
     "too-many-that-day",
     "seated-elsewhere",  # the user has another seat of the space at that time
     "seated-in-another-space",

@@ -243,6 +243,7 @@ SINCE: dict[str, int] = {
     "over-capacity": 3,
     "room-gap": 3,
     "too-many-meetings": 3,
+    "too-many-bookings": 4,
     "ChangeSeries": 4,
     "DeclineMeeting.series": 4,
     "DeclineAsGuest.series": 4,

@@ -291,6 +291,11 @@ KINDS: dict[str, Kind] = {
     "too-many-live": Kind(
         409, "You have too many bookings", "This space allows `limit` upcoming bookings per person."
     ),
+    "too-many-bookings": Kind(
+        409,
+        "This account has too many bookings",
+        "An account can have `limit` bookings. Past and cancelled ones count for a week. Book under each person's own account.",
+    ),
     "too-many-that-day": Kind(
         409, "You have too many bookings that day", "This space allows `limit` bookings per person and day."
     ),

@@ -3,7 +3,8 @@
 Booking, moving, baskets, series, the waitlist, imports, suggestions, alternatives and availability all ask `decide`, so what is offered
 can be booked. It checks the difference between before and after, in this order:
 
-1. the place: it exists, is open and is not past (`bookings/placement.py`), and is not hidden (`hidden_seats.py`);
+1. the place: it exists, is open and is not past (`bookings/placement.py`), and is not hidden (`hidden_seats.py`); and the person has
+   not reached MAX_BOOKINGS_PER_USER;
 2. what a change gives up: the cancellation cutoff;
 3. the seat: who may sit there (`check_seat`), and a room's capacity and gap (`rooms/limits.py`);
 4. what the person gains: the limits of their policy (`personal_limits.py`);
@@ -33,9 +34,10 @@ from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.policies import DECISION_VERSION, LimitViolation, covers
 from deskraft.statemachine.booking.rooms import limits as rooms
-from deskraft.statemachine.limits import MAX_STEPS_PER_BOOKING
+from deskraft.statemachine.limits import MAX_BOOKINGS_PER_USER, MAX_STEPS_PER_BOOKING
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.spaces.spaces.model import Limit, ZoneRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -76,6 +78,9 @@ def decide(tables: Tables, context: ApplyContext, request: Request) -> Violation
         )
     if fault is not None:
         return fault, None
+    stored = len(tables.bookings.by_user.get(for_user_id or actor_id, ())) + len(request.pending_items)
+    if stored >= MAX_BOOKINGS_PER_USER and _is_count_limited(tables, request):
+        return "too-many-bookings", Limit(MAX_BOOKINGS_PER_USER)
     if not (tables.spaces.rules or tables.accounts.own_limits):
         return None
     if leaving is not None and tables.spaces.rooms and (violation := rooms.check_move(tables, leaving, want)):
@@ -123,6 +128,16 @@ def decide(tables: Tables, context: ApplyContext, request: Request) -> Violation
         tables, context, actor_id, user_id, want, held, request.pending_items
     )
     return limit_violation if limit_violation is not None or payer is None else payer.check_seat(want.seat_id)
+
+
+def _is_count_limited(tables: Tables, request: Request) -> bool:
+    """Whether MAX_BOOKINGS_PER_USER applies: to a new booking that no administrator makes."""
+    return (
+        tables.version >= SHARES_VERSION
+        and request.leaving is None
+        and not request.exempt
+        and not (request.actor_id and policies.is_administrator(tables, request.actor_id))
+    )
 
 
 def check_seat(

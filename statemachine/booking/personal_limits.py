@@ -11,14 +11,14 @@ one. The exception is a later start on another date: a booking counts on the dat
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import TypeVar
 
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.archive.store import rooms_key
 from deskraft.statemachine.booking.assignments import seating
-from deskraft.statemachine.booking.bookings.model import Alternative, Booking, BookSeat, DayGrid
+from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.policies import (
     MINUTE_MS,
@@ -32,6 +32,7 @@ from deskraft.statemachine.booking.policies import (
     range_of,
 )
 from deskraft.statemachine.budget import METERED_VERSION
+from deskraft.statemachine.context import Upcoming
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, NO_POLICY, Limit, Policy
@@ -242,21 +243,41 @@ def _too_long(change: Change) -> LimitViolation | None:
 
 
 def _too_many_live(change: Change) -> LimitViolation | None:
-    limit, bookings, space_id = change.policy.live_bookings, change.tables.bookings, change.want.space_id
+    limit, space_id = change.policy.live_bookings, change.want.space_id
     if not limit or change.had is not None:
         return None
-    # The index forgets what is over, so it is asked by log time; a read's clock may be ahead of that.
-    ahead = [bookings.by_id[each] for each in bookings.upcoming_of(change.user_id, change.tables.now_ms)]
-    if change.tables.version < METERED_VERSION:  # later, the store charges
-        change.context.work += len(ahead) // 2
-    now_cell = change.context.now_ms // CELL_MS
-    alike = change.alike(ahead)
-    ends = sorted([each.end_cell for each in alike if each.space_id == space_id and each.end_cell > now_cell])
+    ends = _upcoming_ends(change)
     beyond = len(ends) + [each[1] for each in change.pending_items].count(space_id) - limit
     if beyond < 0:
         return None
     # As many have to end, and one more.
     return "too-many-live", Limit(limit, ends[beyond] * CELL_MS if beyond < len(ends) else 0)
+
+
+def _upcoming_ends(change: Change) -> list[int]:
+    """The end cells of the user's upcoming bookings of the wanted space and kind, in order.
+
+    From version 4, a command scans the user's bookings once, and then looks only at those that it has added.
+    """
+    tables, context, space_id = change.tables, change.context, change.want.space_id
+    bookings, key = tables.bookings, (change.user_id, space_id, change.room)
+    all_ids = bookings.by_user.get(change.user_id, ())
+    cached = context.upcoming.get(key)
+    ids: Collection[str]
+    if cached is not None and cached.edits == bookings.edits:
+        ids, ends = all_ids[cached.bookings :], cached.end_cells
+    else:
+        # The index forgets what is over, so it is asked by log time; a read's clock may be ahead of that.
+        ids, ends = bookings.upcoming_of(change.user_id, tables.now_ms), []
+    now_cell = context.now_ms // CELL_MS
+    here = [booking for booking in map(bookings.by_id.__getitem__, ids) if booking.space_id == space_id]
+    if added := [b.end_cell for b in change.alike(here) if b.end_cell > now_cell and b.status in LIVE]:
+        ends = sorted(ends + added)
+    if tables.version < METERED_VERSION:  # later, the store charges
+        context.work += len(ids) // 2
+    else:
+        context.upcoming[key] = Upcoming(bookings.edits, len(all_ids), ends)
+    return ends
 
 
 def _too_many_that_day(change: Change) -> LimitViolation | None:

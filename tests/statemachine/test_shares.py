@@ -8,6 +8,7 @@ from hashlib import sha256
 from itertools import count
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.choices.model import Follow, ShowTo
 from deskraft.statemachine.accounts.registration.model import (
@@ -17,29 +18,37 @@ from deskraft.statemachine.accounts.registration.model import (
     SetRegistration,
 )
 from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
+from deskraft.statemachine.accounts.sso_settings.model import PutProvider
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
 from deskraft.statemachine.booking.approval.closures import mark_closed
 from deskraft.statemachine.booking.approval.model import OpenRequest
+from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import Alternative, BookSeat
+from deskraft.statemachine.booking.decision import Request, decide
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.rooms.guest_limits import count_invitation
 from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations, Invitee, SetAttendees
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
+from deskraft.statemachine.delivery.notifications.model import SetNotifications
 from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
+from deskraft.statemachine.limits import ARCHIVE_AFTER_MS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
-from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, World
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.derived import differences
 from scripts.tools.small_limits import limited
 from tests.statemachine.test_access_tokens import make as make_token
 from tests.statemachine.test_groups import change
 from tests.statemachine.test_outbox import HOOK, settle, sink_of
 from tests.statemachine.test_passes import TEAM, selling
+from tests.statemachine.test_sso import CORP, SEALED
 from tests.statemachine.test_waitlist import join
 
 VERA = (Invitee("vera"),)
@@ -291,3 +300,95 @@ def test_a_client_address_has_a_share_of_the_invitations() -> None:
             AskToRegister(name, sha256(name.encode()).digest(), f"{name}@example.org", "en", network)
         ).ok
     assert list(office.state.registration.invitations) == [f"user{number}" for number in (*range(50), 60)]
+
+
+@BOTH_VERSIONS
+def test_a_member_has_a_limited_number_of_bookings(version: int, fair: bool) -> None:
+    office = World()  # without any policy
+    office.state.version = version
+    with small(MAX_BOOKINGS_PER_USER=3):
+        first = office.booked("b1")
+        office.booked("b2", "A2")
+        assert office.cancel("b2").ok, "it takes memory until it is archived"
+        basket = BookTogether((office.booking("b3", "A3"), office.booking("b4", "A4")))
+        assert office.do(basket, session="s-ann").code == ("too-many-bookings" if fair else "ok")
+        office.booked("b5", "A5")
+        assert office.book("b6", "A6").code == ("too-many-bookings" if fair else "ok")
+        assert office.do(MoveBooking(first.revision, office.booking("b1", "A2")), session="s-ann").ok
+        office.booked("bob", start=FREE_CELL + HOUR, user="bob")
+        assert office.do(BookFor("ann", "", "", office.booking("b7")), session="s-root").ok
+        office.now_ms += ARCHIVE_AFTER_MS + 2 * DAY_MS
+        office.batch()
+        start = FREE_CELL + 10 * CELLS_PER_DAY
+        office.booked("later", start=start, grid=office.grid((start, 1)))
+
+
+@pytest.mark.parametrize("whole", [True, False])
+def test_a_series_scans_the_members_bookings_once(whole: bool) -> None:
+    def series_work(others: int) -> int:
+        office = Office()
+        for _ in range(others // 50):
+            items = tuple(replace(office.free_slot(), seat_id="A2") for _ in range(50))
+            assert office.do(BookSeries(items[0].booking_id, "", True, items), session="s-eve").ok
+        items = tuple(replace(office.free_slot(), seat_id="A2") for _ in range(60))
+        assert office.do(BookSeries("series", "", whole, items), session="s-eve").ok
+        return office.applied.work
+
+    assert series_work(900) - series_work(0) < 2 * 900
+
+
+def test_that_scan_is_repeated_after_a_cancellation() -> None:
+    """As when a command frees a seat and then serves the same user's waitlist entry."""
+    office = Office()
+    assert office.set_rules(SpaceRules("hq", policy=Policy(live_bookings=1))).ok
+    office.booked("b1", "A2")
+    context, request = ApplyContext(0, office.now_ms), Request("ann", office.booking("b2", "A3"))
+    assert decide(office.state, context, request)[0] == "too-many-live"
+    assert office.cancel("b1").ok
+    assert decide(office.state, context, request) is None
+
+
+@BOTH_VERSIONS
+def test_one_member_cannot_use_up_the_codes_of_a_mailbox(version: int, fair: bool) -> None:
+    office, command = Office(version), SetNotifications("ann@example.org", "en", (), 0)
+    codes = [office.do(command, session="s-eve").code for _ in range(6)]
+    assert codes == ["ok"] * 5 + ["too-many-addresses"]
+    assert [office.do(command, session="s-ann").ok for _ in range(3)] == [fair, fair, False]
+
+
+def test_an_organiser_has_a_share_of_a_guests_invitations() -> None:
+    office = Office()
+    outcome = office.meet("eve", ())
+    context = ApplyContext(office.state.index + 1, office.now_ms)
+    allowed = [
+        count_invitation(office.state, context, outcome.result, sender, "guest@example.org", "")
+        for sender in ["eve"] * 20 + ["ann"]
+    ]
+    assert allowed == [True] * 5 + [False] * 15 + [True]
+
+
+@BOTH_VERSIONS
+def test_one_person_cannot_push_out_the_used_flows_of_others(version: int, fair: bool) -> None:
+    office, flows = Office(version), (f"flow{number}" for number in count())
+    assert office.do(PutProvider(replace(CORP, secret=SEALED)), session="s-root").ok
+
+    def sign_on(subject: str, flow: str) -> bool:
+        claims, name = Claims("a", CORP.issuer, subject, "", subject, subject, "", ("staff",)), next(flows)
+        return office.do(ProviderLogIn(flow, claims, name, name, MONTH_MS)).ok
+
+    with small(MAX_USED_FLOWS=20, MAX_CROWDED_FLOWS_PER_USER=3):
+        assert sign_on("kim", "first")
+        assert sum(sign_on("max", next(flows)) for _ in range(30)) == (12 if fair else 30)
+        assert sign_on("kim", "second")
+        assert sign_on("kim", "first") != fair, "a replay"
+    assert differences(office.state) == []
+
+
+@BOTH_VERSIONS
+def test_a_new_reminder_time_reschedules_a_bounded_number(version: int, fair: bool) -> None:
+    office = Office(version)
+    for seat in "A2", "A3", "A4":
+        office.booked(seat, seat)
+    with small(MAX_RESCHEDULED_AT_ONCE=2):
+        assert office.do(SetNotifications("", "en", (), 30), session="s-ann").ok
+    assert list(office.state.notifications.reminders) == (["A2", "A3"] if fair else ["A2", "A3", "A4"])

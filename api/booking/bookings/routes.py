@@ -73,6 +73,7 @@ BOOK_PROBLEMS = (
     "beyond-horizon",
     "too-long",
     "too-many-live",
+    "too-many-bookings",
     "too-many-that-day",
     "seated-elsewhere",
     "seated-in-another-space",

@@ -22,6 +22,7 @@ LEFT_OUT = {
     "discarded": "memory that waits to be freed",
     "meter": "the entry that is being applied",
     "steps": "how far `apply` has come within an entry",
+    "bookings.edits": "rules only compare it within one entry",
     "assignments.changes": "for caches",
     "assignments.changed": "the same",
     "assignments._period": "the last answer, found again when it is asked for",

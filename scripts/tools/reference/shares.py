@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import NamedTuple
 
 from scripts.tools.reference.source import quoted, table
@@ -61,6 +62,12 @@ SHARES = (
         _OWN_TESTS + "test_ledger_lines_of_one_account_push_out_nothing",
     ),
     Share(
+        "FEED_EVENTS_KEPT",
+        "Of the events that an active sink has not taken, as many as stay free, or 10,000 a day. Administrators are exempt",
+        "Kept until delivered",
+        "node/test_feed_share.py::test_a_loop_of_bookings_pushes_out_nothing",
+    ),
+    Share(
         "MAX_DEAD_LETTERS",
         "The account with the most loses its oldest",
         "Kept, as a record",
@@ -97,6 +104,24 @@ SHARES = (
         _OWN_TESTS + "test_moved_meetings_do_not_fill_the_mail_counters",
     ),
     Share(
+        "MAX_CODES_PER_ADDRESS",
+        "`COUNTED_CODES_PER_USER`. Requests for an invitation need no account, and can use all",
+        "They end within a day",
+        _OWN_TESTS + "test_one_member_cannot_use_up_the_codes_of_a_mailbox",
+    ),
+    Share(
+        "MAX_INVITATIONS_PER_MAILBOX",
+        "A quarter",
+        "They end within a day",
+        _OWN_TESTS + "test_an_organiser_has_a_share_of_a_guests_invitations",
+    ),
+    Share(
+        "MAX_USED_FLOWS",
+        "Half, and then `MAX_CROWDED_FLOWS_PER_USER`",
+        "They end within 15 minutes",
+        _OWN_TESTS + "test_one_person_cannot_push_out_the_used_flows_of_others",
+    ),
+    Share(
         "MAX_TOKENS",
         "`MAX_TOKENS_PER_USER`",
         "Revoked",
@@ -107,6 +132,18 @@ SHARES = (
         "In a member's calendar feed, the organiser with the most loses their oldest",
         "Kept",
         "api/test_meetings.py::test_invitations_do_not_push_own_bookings_out_of_a_feed",
+    ),
+    Share(
+        "approval.MAX_REQUESTS_SHOWN",
+        "The latest requests of the member with the most are left out",
+        "Kept until they lapse",
+        "api/test_approval.py::test_one_member_cannot_fill_the_list_of_requests",
+    ),
+    Share(
+        "proposals.MAX_PENDING proposals.MAX_QUEUED proposals.MAX_QUEUED_BYTES",
+        "As much as stays free",
+        "Ends with the requests",
+        "node/test_command_admission.py::test_one_account_cannot_fill_the_leaders_queue",
     ),
     Share(
         "hub.MAX_STREAMS",
@@ -140,26 +177,24 @@ SHARES = (
     ),
 )
 
-# Limits that one account or client can still fill, and what others then lose.
+# Limits without a share, by who can fill them, and what others then lose.
 NO_SHARE = {
-    "FEED_EVENTS_KEPT": "A stream or sink that is this far behind misses the oldest events, whoever caused the newer ones",
-    "MAX_EXPENDABLE_RECORDS": "The security log loses the oldest records of `overflow` or `anonymous`; the other chains lose none",
-    "MAX_CODES_PER_ADDRESS": "The mailbox gets no more codes that day",
-    "MAX_INVITATIONS_PER_MAILBOX": "The guest gets no more invitations that day. One account can send a quarter of them",
-    "MAX_CODES_PER_NETWORK": "Others at that client address get no codes or reset links that day. Requests without a log-in can use all of it",
-    "MAX_DECLINED": "The oldest opt-outs end early. One account needs about 100 days of emails to its own mailboxes for that",
-    "approval.MAX_REQUESTS_SHOWN": "Staff see later requests only after they have answered these",
-    "MAX_USERS": "With open registration and no daily limit per network, nobody else can register",
-    "MAX_USED_FLOWS": "A replay of another user's single sign-on is refused only by the provider",
-    "MAX_FAILURE_ROWS login_throttle.MAX_KEPT_KEYS": "Clients at many addresses can push out the counts of failed log-ins",
-    "relying_party.MAX_PROVIDER_CONNECTIONS": "Other single sign-ons wait",
-    "aiohttp_server.MAX_BEGINNING loading_responses.MAX_CONNECTIONS": "Other new connections are closed",
-    "access_log.MAX_WAITING": "Lines of the access log are counted instead of written",
-    "proposals.MAX_PENDING proposals.MAX_QUEUED proposals.MAX_QUEUED_BYTES": (
-        "Other writes get `overloaded`. Accounts are served in turn, but the space in the queue is not divided"
-    ),
-    "read_index.MAX_UNDER_WAY": "Other reads wait for the next round",
-    "sink_scheduler.MAX_AHEAD sink_scheduler.MAX_WIDTH": "Events are delivered in the order of the log, so later ones wait",
+    "One account can still fill these.": {
+        "MAX_EXPENDABLE_RECORDS": "The security log loses the oldest records of `overflow` or `anonymous`; the other chains lose none",
+        "MAX_DECLINED": "The oldest opt-outs end early. One account needs about 100 days of emails to its own mailboxes for that",
+    },
+    "Clients need no account to fill these, so no account's share protects them.": {
+        "MAX_CODES_PER_NETWORK": "Others at that client address get no codes or reset links that day. One account can use a tenth",
+        "MAX_USERS": "With open registration and no daily limit per network, nobody else can register",
+        "MAX_FAILURE_ROWS login_throttle.MAX_KEPT_KEYS": "Clients at many addresses can push out the counts of failed log-ins",
+        "aiohttp_server.MAX_BEGINNING loading_responses.MAX_CONNECTIONS": "Other new connections are closed",
+        "access_log.MAX_WAITING": "Lines of the access log are counted instead of written",
+    },
+    "These make others wait, and drop nothing.": {
+        "relying_party.MAX_PROVIDER_CONNECTIONS": "Other single sign-ons wait",
+        "read_index.MAX_UNDER_WAY": "Other reads wait for the next round",
+        "sink_scheduler.MAX_AHEAD sink_scheduler.MAX_WIDTH": "Events are delivered in the order of the log, so later ones wait",
+    },
 }
 
 NOT_SHARED = {
@@ -221,7 +256,9 @@ NOT_FOR_MEMBERS = re.compile(
 
 def declared() -> list[str]:
     """Every name in the tables above, as often as it is there."""
-    return " ".join([*(row.limits for row in SHARES), *NO_SHARE, *NOT_SHARED.values()]).split()
+    return " ".join(
+        [*(row.limits for row in SHARES), *chain(*NO_SHARE.values()), *NOT_SHARED.values()]
+    ).split()
 
 
 def problems(limits: Iterable[str], names: Iterable[str]) -> list[str]:
@@ -242,10 +279,11 @@ def problems(limits: Iterable[str], names: Iterable[str]) -> list[str]:
 def shares() -> Iterator[str]:
     """The sections on shared limits."""
     yield "## Shared limits"
-    yield "Members fill these together, and each account has a share. The shares of meetings, deliveries and ledgers begin with version 4."
+    yield "Members fill these together, and each account has a share. The shares of replicated tables begin with version 4."
     rows = [(quoted(row.limits.split()), row.share, row.when_blocked) for row in SHARES]
     yield table(("Limit", "One account's share", "When the account is blocked"), rows)
-    yield "These have no share for each account. Nor is the number of bookings limited, except by a space's policies."
-    yield table(
-        ("Limit", "When it is reached"), [(quoted(key.split()), why) for key, why in NO_SHARE.items()]
-    )
+    for heading, effects in NO_SHARE.items():
+        yield heading
+        yield table(
+            ("Limit", "When it is reached"), [(quoted(key.split()), why) for key, why in effects.items()]
+        )

@@ -41,6 +41,7 @@ from deskraft.statemachine.booking.waitlist.rules import serve_again
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.notifications.model import AddressConfirmed, Notifications
 from deskraft.statemachine.limits import (
+    MAX_CROWDED_FLOWS_PER_USER,
     MAX_DISPLAY_NAME_CHARS,
     MAX_GROUP_MEMBERS,
     MAX_GROUPS,
@@ -49,11 +50,13 @@ from deskraft.statemachine.limits import (
     MAX_IDENTITIES,
     MAX_NOTIFICATIONS,
     MAX_TEXT_CHARS,
+    MAX_USED_FLOWS,
     MAX_USERS,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 HOUR_MS = 3_600_000
@@ -87,7 +90,7 @@ def log_in(tables: Tables, context: ApplyContext, _envelope: Envelope, command: 
         violation := factor_checks.admit(tables, context, user_id, command.session_id, command.proof)
     ):
         return context.refuse(violation)
-    sso.use(UsedFlow(command.flow_id, context.now_ms))
+    _use_flow(tables, command.flow_id, claims)
     if identity is not None and identity.deactivated == allowed:
         _set_active(tables, context, identity, active=allowed)
     if not allowed or (identity is not None and sessions.is_deactivated(tables, identity.user_id)):
@@ -154,7 +157,7 @@ def link(tables: Tables, context: ApplyContext, envelope: Envelope, command: Lin
         return context.refuse("identity-taken")
     if is_full(tables):
         return context.refuse("too-many-users")
-    sso.use(UsedFlow(command.flow_id, context.now_ms))
+    _use_flow(tables, command.flow_id, claims)
     sso.put_identity(
         LinkedIdentity(claims.provider_id, claims.subject, user_id, context.now_ms, by_user=True)
     )
@@ -248,11 +251,23 @@ def _check_login(tables: Tables, flow_id: str, claims: Claims) -> Code | None:
     ):
         return "malformed"
     provider = tables.sso.providers.get(claims.provider_id)
-    return (
-        "sso-failed"
-        if provider is None or provider.issuer != claims.issuer or flow_id in tables.sso.used
-        else None
-    )
+    if provider is None or provider.issuer != claims.issuer or flow_id in tables.sso.used:
+        return "sso-failed"
+    counter = _flow_counter(tables, claims)
+    is_spent = address_consent.spent_until_ms(tables, counter, MAX_CROWDED_FLOWS_PER_USER, tables.now_ms)
+    return "sso-failed" if is_spent else None
+
+
+def _use_flow(tables: Tables, flow_id: str, claims: Claims) -> None:
+    address_consent.count_key(tables, _flow_counter(tables, claims), tables.now_ms)
+    tables.sso.use(UsedFlow(flow_id, tables.now_ms))
+
+
+def _flow_counter(tables: Tables, claims: Claims) -> str:
+    """The daily counter of a person's flows while the table is over half full, so that they cannot push others' out; else ""."""
+    if tables.version < SHARES_VERSION or len(tables.sso.used) < MAX_USED_FLOWS // 2:
+        return ""
+    return address_consent.counter_key("sign-on", claims.provider_id, claims.subject)
 
 
 def is_allowed(provider: Provider, claims: Claims) -> bool:

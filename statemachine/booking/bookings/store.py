@@ -88,6 +88,7 @@ class BookingStore:
         # Cancelled after some use, by `seat_name` of the space and the user: they count in quotas.
         self.used_by_user: dict[str, dict[str, None]] = {}
         self._totals = QuotaTotals()
+        self.edits = 0  # grows with every change but `add`; its value differs between members
 
     def add(self, booking: Booking) -> None:
         """Add a booking. The caller has claimed the cells of a live one."""
@@ -304,6 +305,7 @@ class BookingStore:
     def take(self, user_id: str, count: int) -> list[str]:
         """The ids of the newest bookings of a user, newest first. They are no longer the user's: to be erased."""
         self._changes.note(user_id)
+        self.edits += 1
         of_user = self.by_user[user_id]
         taken = of_user[-count:]
         if len(taken) == len(of_user):
@@ -329,6 +331,7 @@ class BookingStore:
 
     def remove(self, booking: Booking, at: int) -> None:
         """Drop an archived booking, found at that index in its user's list. The caller updates its cells and `ids`."""
+        self.edits += 1
         for view in self._views.all():
             view.bookings_before.setdefault(booking.id, booking)
         if booking.status in LIVE:
@@ -364,6 +367,7 @@ class BookingStore:
         return with_details(booking, details, entries) if details or entries else booking
 
     def _replace(self, booking: Booking) -> None:
+        self.edits += 1
         before = self.by_id[booking.id]
         for view in self._views.all():
             view.bookings_before.setdefault(booking.id, before)

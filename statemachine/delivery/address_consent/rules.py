@@ -20,6 +20,7 @@ from msgspec import structs
 from deskraft.statemachine.delivery.address_consent.model import CodesAsked, DeclineAddress, Declined
 from deskraft.statemachine.delivery.notifications.model import NotificationsSet
 from deskraft.statemachine.limits import (
+    COUNTED_CODES_PER_USER,
     MAX_ADDRESS_CHARS,
     MAX_ADDRESSES_PER_DAY,
     MAX_CODE_ROWS,
@@ -31,6 +32,7 @@ from deskraft.statemachine.limits import (
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
 from deskraft.statemachine.registry import rule
+from deskraft.statemachine.shares import SHARES_VERSION
 from deskraft.statemachine.store.expiry_queue import expired_keys
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
@@ -106,9 +108,13 @@ def spent_until_ms(tables: Tables, key: str, limit: int, now_ms: int) -> int:
     return asked.since_ms + DAY_MS if asked is not None and spent else 0
 
 
-def count(tables: Tables, address: str, network: str, now_ms: int) -> None:
-    """A code is mailed."""
-    count_key(tables, mailbox_of(address), now_ms)
+def count(tables: Tables, address: str, network: str, now_ms: int, user_id: str = "") -> None:
+    """A code is mailed. A user's last codes of the day are not counted for the mailbox, so that its owner can still get some."""
+    mailbox = mailbox_of(address)
+    pair = counter_key("code", user_id, mailbox) if user_id and tables.version >= SHARES_VERSION else ""
+    if not spent_until_ms(tables, pair, COUNTED_CODES_PER_USER, now_ms):
+        count_key(tables, mailbox, now_ms)
+        count_key(tables, pair, now_ms)
     count_key(tables, network, now_ms)
 
 

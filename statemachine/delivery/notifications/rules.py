@@ -15,6 +15,8 @@ What happened before a user's settings were made or changed is not mailed: `addr
 
 from __future__ import annotations
 
+from itertools import islice
+
 from msgspec import structs
 
 from deskraft.statemachine.accounts.choices.model import Device
@@ -63,6 +65,7 @@ from deskraft.statemachine.limits import (
     MAX_MONTH,
     MAX_NOTIFICATIONS,
     MAX_REMIND_MINUTES,
+    MAX_RESCHEDULED_AT_ONCE,
     REPORTS_PER_ENTRY,
 )
 from deskraft.statemachine.outcomes import Outcome
@@ -125,7 +128,7 @@ def set_notifications(
         if context.now_ms - since_ms >= address_consent.DAY_MS:
             asked, since_ms = 0, context.now_ms
         asked += 1
-        address_consent.count(tables, command.address, command.network, context.now_ms)
+        address_consent.count(tables, command.address, command.network, context.now_ms, user_id)
     settings = Notifications(
         user_id,
         command.address,
@@ -143,9 +146,9 @@ def set_notifications(
     )
     tables.notifications.put_settings(settings)
     if settings.remind_minutes != before.remind_minutes or tables.version < METERED_VERSION:
-        upcoming = map(
-            tables.bookings.by_id.__getitem__, tables.bookings.upcoming_of(user_id, context.now_ms)
-        )
+        limit = MAX_RESCHEDULED_AT_ONCE if tables.version >= METERED_VERSION else None
+        ids = islice(tables.bookings.upcoming_of(user_id, context.now_ms), limit)
+        upcoming = map(tables.bookings.by_id.__getitem__, ids)
         tables.notifications.remind_all(
             [booking for booking in upcoming if booking.status == "confirmed"], context.now_ms
         )

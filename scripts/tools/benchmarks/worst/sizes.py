@@ -30,7 +30,7 @@ class Size:
 SIZES = {
     "usual": Size(100, 1_000, 50, 200, 0.01, 0.1),
     "tenfold": Size(1_000, 10_000, 500, 2_000, 0.1, 1.0),
-    # Live bookings have no stated limit. People are as many as may have notifications, a tenth of `MAX_USERS`.
+    # Live bookings are limited only for each user. People are as many as may have notifications, a tenth of `MAX_USERS`.
     "limits": Size(
         limits.MAX_SEATS_PER_SPACE, 100_000, limits.MAX_WAITING, limits.MAX_NOTIFICATIONS, 1.0, 1.0
     ),
