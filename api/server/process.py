@@ -419,7 +419,8 @@ def _reason(error: OSError) -> str:
 
 
 def _refuse(code: int, message: str) -> int:
-    print(f"deskraft node: {message}", file=sys.stderr, flush=True)
+    # One write, or a line that another thread logs could get between the message and its newline.
+    print(f"deskraft node: {message}\n", end="", file=sys.stderr, flush=True)
     return code
 
 

@@ -39,7 +39,7 @@ _DISK_MODULES = (
 
 def _end_process(why: str) -> NoReturn:
     """Print the reason and all threads' stacks, and exit."""
-    print(f"deskraft node: {why}; exiting", file=sys.stderr, flush=True)
+    print(f"deskraft node: {why}; exiting\n", end="", file=sys.stderr, flush=True)  # in one write
     faulthandler.dump_traceback()
     os._exit(EXIT_FAILED)
 
