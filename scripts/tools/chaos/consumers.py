@@ -281,7 +281,9 @@ async def consuming(
     async with (
         Client(cluster.urls, random=random.Random(f"{seed} reader")) as client,
         aiohttp.ClientSession(connector=connector) as session,
+        contextlib.AsyncExitStack() as stack,
     ):
+        stack.callback(receiver.kill)
         await client.login(ADMIN_LOGIN, ADMIN_PASSWORD)
         await client.webhooks.create(receiver.url, types=TYPES)
         page = await client.events_page(limit=1)
@@ -298,5 +300,4 @@ async def consuming(
             for task in tasks:
                 task.cancel()
             ends = await asyncio.gather(*tasks, return_exceptions=True)
-            receiver.kill()
         made.resets += [f"a reader ended: {end!r}" for end in ends if isinstance(end, Exception)]

@@ -403,7 +403,9 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument(
         "--draw", action="store_true", help="only update docs/operating/reliability.md from the records"
     )
-    parser.add_argument("--judge", type=Path, metavar="FILE", help="only check a history.jsonl again")
+    parser.add_argument(
+        "--judge", dest="history", type=Path, metavar="FILE", help="only check a history.jsonl again"
+    )
     given = parser.parse_args(argv)
     least, most = SETTLE_MINUTES
     if given.settle_minutes and not least <= given.settle_minutes <= min(most, given.minutes / 2):
@@ -424,8 +426,8 @@ def main(argv: Sequence[str] | None = None) -> int:
             else "docs/operating/reliability.md is as recorded"
         )
         return 0
-    if given.judge is not None:
-        return _recheck(given.judge)
+    if given.history is not None:
+        return _recheck(given.history)
     if given.record and given.faults:
         print("scripts/chaos: a recorded run has all faults: leave out --faults", file=sys.stderr)
         return 2
