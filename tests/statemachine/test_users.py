@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine import limits
+from deskraft.statemachine.accounts.display_names.model import SetDisplayName
 from deskraft.statemachine.accounts.registration import rules as registration
 from deskraft.statemachine.accounts.registration.model import RegisterUser, UserRegistered
 from deskraft.statemachine.accounts.sessions.model import (
@@ -19,6 +20,7 @@ from deskraft.statemachine.accounts.sessions.model import (
 )
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.cluster.bootstrap.model import BirthCluster, ClusterBorn
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat, SpaceCreated
 from scripts.tools.model.builders import (
     DAY_MS,
@@ -160,6 +162,16 @@ def test_log_in_may_rehash() -> None:
     assert (user.password_hash, user.revision) == ("newer", f"{outcome.index}.0")
     assert outcome.position == 1
     assert world.do(OpenSession("s2", "ann", "hash-ann", "", HOUR_MS)).code == "credentials-changed"
+
+
+@pytest.mark.parametrize(("version", "name"), [(3, ""), (4, "Ann Lee")])
+def test_a_rehash_keeps_the_display_name_since_version_4(version: int, name: str) -> None:
+    world = World()
+    for next_version in range(2, version + 1):
+        assert world.do(RaiseVersion(next_version)).ok
+    assert world.do(SetDisplayName("ann", "Ann Lee"), session="s-ann").ok
+    assert world.do(OpenSession("s1", "ann", "hash-ann", "newer", HOUR_MS)).ok
+    assert world.state.accounts.users["ann"].display_name == name
 
 
 def test_a_session_id_exists_once() -> None:
