@@ -87,7 +87,7 @@ async def inbox(context: RequestContext, _: None) -> web.Response:
     return json_response(InboxView(items, index, choices.inbox_read_index if choices else 0), context.index)
 
 
-def _recipient(event: Event) -> str:
+def _recipient(event: object) -> str:
     """Whom an event is about. It is much cheaper than the public form, and staff are named in many events about others."""
     if isinstance(event, AttendeeDeclined):
         return event.booking.user_id

@@ -60,9 +60,10 @@ class Desk:
         state = self.world.state
         for action in self.outbox.turn(True, state, self.world.now_ms, self.now):
             match action:
-                case Deliver(flight, delivery):
-                    self._try(flight, delivery)
-                case Execute(sink_id, command):
+                case Deliver():
+                    self._try(action.flight, action.delivery)
+                case Execute():
+                    sink_id, command = action.sink_id, action.command
                     self.commands += 1
                     good = (
                         not self.loses() and self.world.do(command, scope="outbox:").ok and not self.unheard()

@@ -78,7 +78,7 @@ class Model:
         return code
 
     def carry_out(self, envelope: Envelope, revisions: dict[str, str]) -> str:
-        command = envelope.command
+        command: object = envelope.command  # to narrow the union of all commands costs mypy seconds
         match command:
             case BirthCluster():
                 return self.bootstrap(command)

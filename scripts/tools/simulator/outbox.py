@@ -169,10 +169,14 @@ class Sinks:
             latest[reported, subject] = place
 
 
+def _same_type(one: object, other: object) -> bool:
+    return type(one) is type(other)  # on two unions of all events this costs mypy seconds
+
+
 def _same(one: Event, other: Event) -> bool:
     """But for whom it is about: an account that was erased meanwhile is taken out of what is kept."""
     return (
-        type(one) is type(other)
+        _same_type(one, other)
         and one.at_ms == other.at_ms
         and to_public_event(one).type == to_public_event(other).type
     )
@@ -205,8 +209,8 @@ class Desk:
             match action:
                 case Deliver():
                     self._deliver(action)
-                case Execute(sink_id, command):
-                    self._execute(sink_id, command)
+                case Execute():
+                    self._execute(action.sink_id, action.command)
                 case Confirm():
                     self._confirm()
                 case Abandon():

@@ -138,7 +138,10 @@ def observe(
     facts += [
         (act.position, Fact(act.what, act.subject, act.detail)) for act in tables.audit.newer(acts_before)
     ]
-    provider = tables.sso.providers.get(getattr(getattr(command, "claims", command), "provider_id", ""))
+    any_command: object = command  # as a union of all commands, the next line costs mypy seconds
+    provider = tables.sso.providers.get(
+        getattr(getattr(any_command, "claims", any_command), "provider_id", "")
+    )
     # A recipient who declines a mail is a third party: the user who typed their address must not learn where they are.
     origin = None if isinstance(command, DeclineAddress) else envelope.origin
     for position, fact in sorted(facts, key=lambda each: each[0]):
