@@ -9,6 +9,7 @@ installed. A lock on the project's folder keeps two scripts that start together 
 from __future__ import annotations
 
 import fcntl
+import functools
 import hashlib
 import json
 import os
@@ -94,12 +95,11 @@ def ensure(extras: frozenset[str] = frozenset()) -> Path:
 
 
 def keep_bytecode() -> None:
-    """Have bytecode kept in `.venv` by whatever is started from here, when a variable forbids to keep it beside the source.
+    """Let whatever is started from here keep its bytecode, even where a variable forbids it.
 
     Else each process compiles anew all that it imports, which takes a node more time than the rest of its start. Tests start hundreds.
     """
-    if os.environ.pop("PYTHONDONTWRITEBYTECODE", ""):
-        os.environ["PYTHONPYCACHEPREFIX"] = str(VENV / "bytecode")
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
 
 def ensure_node_modules() -> None:
@@ -129,12 +129,17 @@ def ensure_program(name: str, what_for: str, package: str = "") -> None:
         return
     if os.geteuid() == 0 and shutil.which("apt-get") is not None:
         log_progress(f"installing {name} by apt-get, for {what_for}")
-        quiet = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        for words in (["update", "-qq"], ["install", "-y", "-qq", "--no-install-recommends", package]):
-            subprocess.run(["apt-get", *words], env=quiet, check=False)  # noqa: S603, S607 - the system's own; its words are shown
+        _apt_get_once("update")
+        _apt_get_once("install", "-y", "--no-install-recommends", package)
         if shutil.which(name) is not None:
             return
     log_progress(f"{name} is missing, for {what_for}; on Debian and Ubuntu: sudo apt-get install {package}")
+
+
+@functools.cache
+def _apt_get_once(*arguments: str) -> None:
+    environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
+    subprocess.run(["apt-get", "-qq", *arguments], env=environment, check=False)  # noqa: S603, S607 - the system's own
 
 
 def log_progress(text: str) -> None:
@@ -166,8 +171,9 @@ def _works(python: Path) -> bool:
 
 
 def _install(*arguments: str) -> None:
+    """Most installed modules are never imported, so each is compiled at its first import instead."""
     _checked(
-        [str(PYTHON), "-m", "pip", "install", "--disable-pip-version-check", *arguments],
+        [str(PYTHON), "-m", "pip", "install", "--disable-pip-version-check", "--no-compile", *arguments],
         "the installation failed; pip's own words are above",
     )
 

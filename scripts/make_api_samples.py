@@ -398,7 +398,7 @@ def outline() -> str:
     return "\n".join(parts)
 
 
-def main() -> int:
+def main(arguments: list[str] | None = None) -> int:
     """Write the samples, or compare them."""
     parser = argparse.ArgumentParser(
         description="Write the samples of the API guide and reference from a real cluster."
@@ -406,7 +406,7 @@ def main() -> int:
     parser.add_argument(
         "--check", action="store_true", help="write nothing; exit 1 when a sample is out of date"
     )
-    chosen = parser.parse_args()
+    chosen = parser.parse_args(arguments)
     pages = {path: path.read_text(encoding="utf-8") for path in PAGES}
     if not chosen.check:
         pages[SAMPLES] = outline()

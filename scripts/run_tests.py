@@ -12,8 +12,10 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple, Self
 from xml.etree import ElementTree
@@ -29,9 +31,10 @@ from environment import (
     node_command,
 )
 
-CLUSTER_TEST_DIRECTORIES = [f"tests/{directory}" for directory in ("chaos", "docs", "integration", "scripts")]
-# Members need a processor as soon as they want one. Pages of one node in memory do not.
-STARTING = ["-m", "members and not nightly", "tests"]
+CLUSTER_TEST_DIRECTORIES = ["tests/chaos", "tests/integration"]
+# These have tests of both lanes. tests/conftest.py refuses the mark `members` anywhere else.
+MIXED_TEST_DIRECTORIES = ["tests/browser", "tests/docs", "tests/releases", "tests/scripts"]
+STARTING = ["-m", "members and not nightly", *CLUSTER_TEST_DIRECTORIES, *MIXED_TEST_DIRECTORIES]
 COMPUTING = [
     "-m",
     "not members and not nightly",
@@ -39,6 +42,8 @@ COMPUTING = [
     *(f"--ignore={path}" for path in CLUSTER_TEST_DIRECTORIES),
 ]
 COMPUTING_TIMEOUT_SECONDS = 600  # of one test that takes seconds when the machine is its own
+# Members need a processor as soon as they want one: a leader that is late is replaced. Everything else gets half their weight.
+COMPUTING_NICENESS = 3
 QUICK = [
     *(f"tests/{directory}" for directory in ("statemachine", "checking", "scenarios", "node", "docs")),
     *("tests/api/test_site.py", "tests/api/test_locales.py", "tests/api/test_browser.py"),
@@ -68,12 +73,12 @@ usage: ./scripts/test [quick | coverage | PYTEST ARGUMENT…]
 Installs all that the tests need into .venv, nats-server, chromium, three proxies, faketime, strace and prometheus by apt-get where it can,
 and runs every check: ruff (rules and format), mypy (strict), import-linter (the layers), biome and tsc (the web page), pytest.
 
-  ./scripts/test                         everything, about 30 minutes on two cores
+  ./scripts/test                         everything, about 15 minutes on two cores
   ./scripts/test quick                   the same without the cluster's processes, a browser and long simulations: under three minutes
   ./scripts/test coverage                the share of the lines that the tests without a cluster run, for each package
   ./scripts/test tests/node -k secret    arguments go to pytest
 
-Two lanes run beside each other: tests that start members, one by one, and everything else, on the other cores.
+Two lanes run beside each other: tests that start members, one by one, and everything else, on all cores at a lower priority.
 
 All seeds are fixed, so two runs of one commit test the same. Fresh seeds, storms and mutants are for ./scripts/nightly.
 
@@ -97,10 +102,7 @@ def main(arguments: Sequence[str]) -> int:
         return 0
     quick, coverage = list(arguments) == ["quick"], list(arguments) == ["coverage"]
     try:
-        ensure(frozenset({"test"}))
-        ensure_node_modules()
-        for name, what_for in {} if quick or coverage else PROGRAMS.items():
-            ensure_program(name, what_for)
+        _install({} if quick or coverage else PROGRAMS)
     except SetupError as error:
         print(f"scripts/test: {error}", file=sys.stderr)
         return 2
@@ -122,18 +124,27 @@ def main(arguments: Sequence[str]) -> int:
     return 1 if failed else 0
 
 
+def _install(programs: dict[str, str]) -> None:
+    """The system's packages are installed while Python's and Node's are. Raises `SetupError`."""
+    apt = ThreadPoolExecutor(1)
+    try:
+        installed = apt.map(ensure_program, programs, programs.values())
+        ensure(frozenset({"test"}))
+        ensure_node_modules()
+        list(installed)
+    finally:
+        apt.shutdown(cancel_futures=True)
+
+
 def _everything() -> list[Ended]:
-    """Two lanes. One processor is left to the members: without any a leader is late, and is replaced."""
-    workers = max(1, len(os.sched_getaffinity(0)) - 1)
+    """The linters and two lanes, all at once. The second lane takes whatever processor time the first leaves."""
+    workers = len(os.sched_getaffinity(0))
     shared = ["-n", str(workers), "--dist", "worksteal"] if workers > 1 else []
-    with _Beside("pytest: what starts members, one by one", STARTING) as starting:
-        return [
-            *_linted(),
-            _tested(
-                "pytest: everything else", [*shared, f"--timeout={COMPUTING_TIMEOUT_SECONDS}", *COMPUTING]
-            ),
-            starting.finish(),
-        ]
+    computing = [*shared, f"--timeout={COMPUTING_TIMEOUT_SECONDS}", *COMPUTING]
+    with _Beside("pytest: what starts members, one by one", STARTING) as first:
+        os.nice(COMPUTING_NICENESS)  # inherited by all that is started from now on
+        with _Beside("pytest: everything else", computing) as second:
+            return [*_linted(), first.finish(), second.finish()]
 
 
 def _coverage() -> int:
@@ -192,7 +203,13 @@ class _Beside:
                 stderr=subprocess.STDOUT,
                 start_new_session=True,  # Ctrl-C reaches it through __exit__ alone
             )
+        self._waiter = threading.Thread(target=self._wait, daemon=True)
+        self._waiter.start()
         return self
+
+    def _wait(self) -> None:
+        self._process.wait()
+        self._seconds = time.monotonic() - self._begun
 
     def finish(self) -> Ended:
         """Show what it has said and says until its end."""
@@ -200,11 +217,11 @@ class _Beside:
         with self._output.open("rb") as output:
             running = True
             while running:
-                running = self._process.poll() is None
+                running = self._waiter.is_alive()
                 sys.stdout.buffer.write(output.read())
                 sys.stdout.flush()
                 time.sleep(FOLLOW_SECONDS if running else 0)
-        return _counted(self._name, time.monotonic() - self._begun, self._process.wait(), self._report)
+        return _counted(self._name, self._seconds, self._process.wait(), self._report)
 
     def __exit__(self, *_: object) -> None:
         # the first leaves tests the time to end their processes

@@ -26,14 +26,22 @@ settings.load_profile("fixed")
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
-CLUSTER_TEST_DIRECTORIES = {"chaos", "docs", "integration", "scripts"}
+CLUSTER_TEST_DIRECTORIES = {"chaos", "integration"}
+MIXED_TEST_DIRECTORIES = {"browser", "docs", "releases", "scripts"}  # both as in scripts/run_tests.py
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    """Mark the tests that start members: those in these directories, and those that use a cluster."""
+    """Mark the tests that start members: all in the first directories; in the mixed ones those that use `cluster`, beside the marked ones."""
     directory = item.path.relative_to(Path(__file__).parent).parts[0]
-    if directory in CLUSTER_TEST_DIRECTORIES or "cluster" in getattr(item, "fixturenames", ()):
+    if directory in CLUSTER_TEST_DIRECTORIES:
         item.add_marker(pytest.mark.members)
+    elif directory in MIXED_TEST_DIRECTORIES:
+        if "cluster" in getattr(item, "fixturenames", ()):
+            item.add_marker(pytest.mark.members)
+    elif item.get_closest_marker("members"):
+        raise pytest.UsageError(
+            f"{item.nodeid}: ./scripts/test does not look for `members` in tests/{directory}"
+        )
 
 
 def pytest_collection_finish() -> None:
@@ -47,6 +55,14 @@ def pytest_collection_finish() -> None:
         from scripts.tools.cluster import cluster, forked
 
         cluster.starter = forked.Templates()
+
+
+@pytest.fixture(scope="session")
+def built_wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The wheel of the tree."""
+    from scripts.tools.release.wheel import build
+
+    return build(tmp_path_factory.mktemp("wheel"))
 
 
 @pytest.fixture

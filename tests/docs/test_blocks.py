@@ -100,6 +100,7 @@ def test_settings_are_taken(block: Block, tmp_path: Path) -> None:
     load_config(tmp_path / "cluster.yml")  # refuses what it does not know
 
 
+@pytest.mark.members
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "pages",

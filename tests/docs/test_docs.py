@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import re
 import subprocess
-import sys
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
@@ -17,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from scripts import make_api_samples
 from scripts.tools.chaos import recorded
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -166,12 +166,11 @@ def test_mermaid_blocks_are_closed_and_of_known_kinds() -> None:
             assert opened == closed, path.name
 
 
+@pytest.mark.members
 @pytest.mark.timeout(120)
 def test_the_samples_are_true() -> None:
     """The requests of docs/reference/samples.md, sent to a real cluster, are answered as it is written there."""
-    command = [sys.executable, str(ROOT / "scripts" / "make_api_samples.py"), "--check"]
-    checked = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert checked.returncode == 0, checked.stdout + checked.stderr
+    assert make_api_samples.main(["--check"]) == 0
 
 
 def test_reliability_is_drawn_from_the_records() -> None:

@@ -21,6 +21,7 @@ import pytest
 
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.cluster.cluster import SPACES, ProcessCluster, running_cluster
+from scripts.tools.cluster.forked import REAL_HASHING
 from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse, slot
 from scripts.tools.seeds import seed_of_run
 
@@ -281,7 +282,7 @@ async def test_a_hundred_guesses_at_a_password(tmp_path: Path) -> None:
     within the time of a request; bookings on the same node go on meanwhile, and its owner may still come in from a known device.
     """
     rng = random.Random(seed_of_run())
-    async with running_cluster(tmp_path) as cluster:
+    async with running_cluster(tmp_path, environment_of=lambda _: REAL_HASHING) as cluster:
         n1, n2, _ = cluster
         ada = await Raw(cluster.session).sign_in([n2], "ada", rng=rng)
         guesses = [

@@ -14,20 +14,18 @@ from pathlib import Path
 import pytest
 
 from deskraft.node.raft.core import TRIM_BEHIND_ENTRIES
-from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster
+from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster, with_constants
 from scripts.tools.cluster.load import Load, under_load
 from scripts.tools.cluster.raw import Raw, slot
 from scripts.tools.seeds import seed_of_run
 
 WRITERS = 8
 SOME_ANSWERS = 60
-ALL_AT_ONCE = 3
 SNAPSHOT_EVERY = 40
 TIDY_SECONDS = 10.0
 SEGMENTS_ALLOWED = 4  # of 8 MiB: what little these tests write never fills more than the first
 KILLS_AT_RANDOM = 5
 INSTALLS_KILLED = 1
-BEYOND_THE_TRIM = TRIM_BEHIND_ENTRIES + 2 * SNAPSHOT_EVERY
 
 
 def _others(cluster: ProcessCluster, node: NodeProcess) -> list[NodeProcess]:
@@ -60,8 +58,9 @@ def _is_tidy(folder: Path) -> bool:
     )
 
 
-async def test_nothing_acknowledged_is_lost(tmp_path: Path) -> None:
-    """Under constant load the leader is killed and comes back, then a follower, then all three at once, more than once: with one down the
+@pytest.mark.parametrize("blackouts", [1, pytest.param(3, marks=pytest.mark.nightly)])
+async def test_nothing_acknowledged_is_lost(tmp_path: Path, blackouts: int) -> None:
+    """Under constant load the leader is killed and comes back, then a follower, then all three at once: with one down the
     others serve reads and writes; in the end every answer that anybody got holds on every node, digests are equal, no
     seat is doubled, each key was executed once.
     """
@@ -72,7 +71,7 @@ async def test_nothing_acknowledged_is_lost(tmp_path: Path) -> None:
             await _fall_and_return(cluster, load, await cluster.wait_for_leader())
             leader = await cluster.wait_for_leader()
             await _fall_and_return(cluster, load, random.Random(seed).choice(_others(cluster, leader)))
-            for _ in range(ALL_AT_ONCE):
+            for _ in range(blackouts):
                 cluster.kill_all()
                 for node in cluster:
                     node.start()
@@ -97,13 +96,16 @@ async def test_a_restart_keeps_everything(tmp_path: Path) -> None:
         cluster.assert_no_traceback()
 
 
-async def test_a_member_left_far_behind_installs_a_snapshot(tmp_path: Path) -> None:
+@pytest.mark.parametrize("kept", [50, pytest.param(TRIM_BEHIND_ENTRIES, marks=pytest.mark.nightly)])
+async def test_a_member_left_far_behind_installs_a_snapshot(tmp_path: Path, kept: int) -> None:
     """With a snapshot every few entries: at most two are kept and the journal stays bounded. A member that was down for more
     than the others keep installs a snapshot and becomes equal, and again after it is killed while it installs.
     """
     seed = seed_of_run()
     rng = random.Random(seed)
-    async with running_cluster(tmp_path, extra={"snapshot_every_entries": SNAPSHOT_EVERY}) as cluster:
+    program = with_constants({"deskraft.node.raft.core.TRIM_BEHIND_ENTRIES": kept})
+    extra = {"snapshot_every_entries": SNAPSHOT_EVERY}
+    async with running_cluster(tmp_path, extra=extra, program=program) as cluster:
         nodes = list(cluster)
         ada = await Raw(cluster.session).sign_in(nodes, "ada", rng=rng)
         made = 0
@@ -122,7 +124,7 @@ async def test_a_member_left_far_behind_installs_a_snapshot(tmp_path: Path) -> N
             behind.kill()
             others = _others(cluster, behind)
             await cluster.wait_for_leader()
-            await book(BEYOND_THE_TRIM if round_ == 0 else 2 * SNAPSHOT_EVERY, others)
+            await book(2 * SNAPSHOT_EVERY + (0 if round_ else kept), others)
             if round_:  # a member that starts holds the log from its snapshot on, and nothing before
                 for other in others:
                     other.kill()

@@ -8,12 +8,13 @@ import pytest
 
 from scripts.tools.cluster import webhook_failover
 
-KILLS, BOOKINGS = 5, 240
-
 
 @pytest.mark.timeout(300)
-async def test_everything_committed_is_told_through_five_kills_of_the_leader(tmp_path: Path) -> None:
-    verdict = await webhook_failover.run(tmp_path, KILLS, BOOKINGS, print)
+@pytest.mark.parametrize(("kills", "bookings"), [(2, 120), pytest.param(5, 240, marks=pytest.mark.nightly)])
+async def test_everything_committed_is_told_through_kills_of_the_leader(
+    tmp_path: Path, kills: int, bookings: int
+) -> None:
+    verdict = await webhook_failover.run(tmp_path, kills, bookings, print)
     print(verdict)
     assert verdict.complaints == ()
-    assert verdict.committed == verdict.received >= BOOKINGS
+    assert verdict.committed == verdict.received >= bookings

@@ -10,6 +10,7 @@ from pathlib import Path
 from deskraft.client._async_client import Client
 from deskraft.client.receipts import compare
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from tests.integration.test_backup import booked, deskraft
 
@@ -30,11 +31,7 @@ async def test_a_lost_majority_is_recovered_from_the_survivor(tmp_path: Path) ->
         async with cluster.session.get(f"{cluster.urls[0]}/api/v1/me", headers=bearer) as answer:
             assert answer.status == 200
 
-        async def raised() -> bool:
-            return any("event=version-raised" in node.tail() for node in cluster)
-
-        # The last entry that nobody asks for.
-        await cluster.wait_until(raised, 10, "the version is not raised")
+        await cluster.wait_for_version(VERSION)  # the last entry that nobody asks for
         index, _ = await cluster.wait_until_equal()
         survivor, *lost = cluster
         recover = [

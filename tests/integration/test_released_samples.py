@@ -51,10 +51,10 @@ RUNS = [
 
 
 @pytest.fixture(scope="module")
-def node_command(tmp_path_factory):
+def node_command(tmp_path_factory, built_wheel):
     """What runs a node in an environment that has the wheel and the command `deskraft`."""
     folder = tmp_path_factory.mktemp("wheel")
-    command = wheel.install(wheel.build(folder), folder / "venv")
+    command = wheel.install(built_wheel, folder / "venv")
     script = folder / "venv/bin/deskraft"
     script.write_text(f"#!{command[0]}\nfrom deskraft.console import main\nmain()\n")
     script.chmod(0o755)
@@ -78,7 +78,9 @@ async def test_the_samples_run_unchanged(node_command, release, pages, tmp_path)
             "smtp": {"host": "127.0.0.1", "port": mails.port, "security": "none", "from": "desk@example.org"},
             "outbox": {"webhook_allow": ["127.0.0.1"]},
         }
-        async with running_cluster(tmp_path, spaces=spaces, extra=extra, program=node_command) as cluster:
+        # The client's samples need only the installed client; its nodes are the quicker forks of the same source.
+        program = () if pages == "client.md" else node_command
+        async with running_cluster(tmp_path, spaces=spaces, extra=extra, program=program) as cluster:
             reader = _reader(cluster, mails, receiver.url)
             blocks = [Block(page, **each) for page in pages.split() for each in samples[page]]
             await asyncio.to_thread(_read, reader, blocks, first_release=release == "a7b097a")

@@ -5,20 +5,18 @@ from __future__ import annotations
 import asyncio
 import os
 import re
-import sys
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ended, running_cluster
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ended, patched, running_cluster
 from scripts.tools.release import wheel
 from tests.integration.test_backup import booked
 
 PLANTED = """
 import time
-from deskraft import console
 from msgspec.structs import replace
 from deskraft.statemachine.booking.bookings.model import BookSeat
 from deskraft.statemachine.dispatch import RULES
@@ -32,7 +30,6 @@ def book(tables, context, envelope, command):
     return outcome
 
 RULES[BookSeat] = replace(rule, apply=book)
-console.main()
 """
 PLANTED_IN_RELEASE = """
 from deskraft import console
@@ -73,9 +70,7 @@ async def stopped(cluster):
     ],
 )
 async def test_the_cluster_gets_past_a_failing_command(tmp_path, defect, released):
-    script = tmp_path / "planted.py"
-    script.write_text(PLANTED.format(defect=defect))
-    program = first = (sys.executable, str(script))
+    program = first = patched(PLANTED.format(defect=defect))
     if released:
         (file,) = (ROOT / "tests/fixtures/a0419170").glob("*.whl")
         older = tmp_path / "planted_in_release.py"

@@ -50,11 +50,11 @@ def cluster_with(folder: Path, issuer: str) -> AbstractAsyncContextManager[Proce
         "name": "Corp",
         "issuer": issuer,
         "client_id": "desks",
-        "client_secret_env": "OIDC_SECRET",
+        "client_secret_env": "DESKRAFT_OIDC_SECRET",
     }
     admin = {"login": ADMIN_LOGIN, "password_env": "DESKRAFT_ADMIN_PASSWORD"}
     extra = {"bootstrap": {"admin": admin, "spaces": SPACES, "oidc": [provider]}}
-    return running_cluster(folder, extra=extra, environment_of=lambda _: {"OIDC_SECRET": SECRET})
+    return running_cluster(folder, extra=extra, environment_of=lambda _: {"DESKRAFT_OIDC_SECRET": SECRET})
 
 
 @asynccontextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from pathlib import Path
 
 from scripts.tools.release import kept
@@ -13,7 +14,10 @@ async def test_nobody_notices_an_upgrade(tmp_path: Path) -> None:
     """There, back on one member, and there again; the leader dies in between."""
     known = kept.releases()
     wheel = kept.wheel_of(known[-1]) if known else build(tmp_path)
-    outcome = await run(Plan(operations_per_second=20.0, people=4, back=1), tmp_path, wheel)
+    try:
+        outcome = await run(Plan(operations_per_second=20.0, people=4, back=1), tmp_path, wheel)
+    finally:
+        gc.enable()  # the drill turns it off
     print("\n".join(summary(outcome)))
     assert outcome.ok, summary(outcome)
     assert len(outcome.calls) > 100

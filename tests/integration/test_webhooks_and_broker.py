@@ -22,13 +22,24 @@ from deskraft.client._async_client import Client
 from deskraft.client.admin.webhooks import Webhook, WebhookWithSecret
 from deskraft.client.errors import Refused
 from deskraft.client.events import FeedEvent
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
+from scripts.tools.cluster.cluster import (
+    ADMIN_LOGIN,
+    ADMIN_PASSWORD,
+    ProcessCluster,
+    running_cluster,
+    with_constants,
+)
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, receiving, responding
 
 NOTICE_SECONDS = 60.0  # a retry comes after 6 s at most, the second one after 18
 SOON_SECONDS = 30.0
 POLL_SECONDS = 0.1
+SHORT_PAUSES = {
+    "deskraft.node.delivery.sink_scheduler.RETRY_BASE_MS": 500,
+    "deskraft.node.delivery.sink_scheduler.AWAY_BASE_SECONDS": 0.1,
+    "deskraft.node.delivery.transports.DELIVERY_SECONDS": 5.0,
+}
 STARTS = datetime.now(UTC).replace(minute=0, second=0, microsecond=0) + timedelta(days=2)
 
 
@@ -110,13 +121,19 @@ async def about(receiver: Receiver, ids: list[str], seconds: float = NOTICE_SECO
 
 
 @pytest.mark.timeout(300)
-async def test_the_world_is_told_everything_once(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "pauses", [pytest.param(SHORT_PAUSES, id="short"), pytest.param({}, id="real", marks=pytest.mark.nightly)]
+)
+async def test_the_world_is_told_everything_once(tmp_path: Path, pauses: dict[str, float]) -> None:
     async with nats_server(tmp_path) as broker, receiving() as everything, receiving() as neva:
         outside = {
             "nats": {"servers": [broker.url]},
             "outbox": {"webhook_allow": [f"127.0.0.1:{everything.port}", f"127.0.0.1:{neva.port}"]},
         }
-        async with running_cluster(tmp_path, extra=outside) as cluster, Client(cluster.urls) as admin:
+        async with (
+            running_cluster(tmp_path, extra=outside, program=with_constants(pauses)) as cluster,
+            Client(cluster.urls) as admin,
+        ):
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             all_hook, neva_hook = await _create(admin, everything, neva)
             booker = Booker(admin)

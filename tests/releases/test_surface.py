@@ -3,6 +3,7 @@
 import re
 import shutil
 
+import msgspec
 import pytest
 
 from scripts.tools.release import kept
@@ -165,6 +166,24 @@ def test_every_permitted_difference_exists(differences):
     assert [each for each in PERMITTED if not any(each.covers(*pair) for pair in differences)] == []
 
 
+def test_what_is_taken_out_of_the_recording_is_reported(tree):
+    """One removal in each part of the surface. The nightly test below plants changes in the source instead."""
+    planted = msgspec.json.decode(msgspec.json.encode(tree), type=recording.Surface)
+    del planted.openapi["paths"]["/api/v1/me/favourites"]
+    del planted.metrics.children["deskraft_password_queue"]
+    for event in planted.events["in full"]:
+        event["data"].pop("starts_at", None)
+    del planted.commands.children["history"]
+    planted.session[12] = msgspec.structs.replace(planted.session[12], exit_code=4)
+    del planted.library.modules["deskraft.client.models"]["NextBooking"]
+    del planted.config.children["log_format"]
+
+    found = list(map(str, recording.breaks(recording.read(recording.released()["a0419170"]), planted)))
+    for kind in ("route", "metric", "event field", "command", "exit code", "python name", "key"):
+        assert any(line.startswith(PLANTS[kind][-1]) for line in found), kind
+
+
+@pytest.mark.nightly
 def test_planted_changes_are_reported(tmp_path):
     """In a copy of the source, all at once. Each is planted wherever its pattern occurs, so modules may move."""
     source = tmp_path / "source"

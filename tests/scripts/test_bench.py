@@ -22,6 +22,8 @@ from scripts.tools.benchmarks.page import work_of
 from scripts.tools.benchmarks.pauses import figures_of, samples_of
 from scripts.tools.benchmarks.people import Ledger, Slot
 
+pytestmark = pytest.mark.members  # the tests of the load need a processor at once, as members do
+
 SLOT: Slot = ("hq", "S01", "2030-01-02T10:00:00Z")
 Answer = Callable[[asyncio.StreamWriter], None]
 

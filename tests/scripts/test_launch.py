@@ -26,6 +26,8 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster.cluster import SPACES
 from scripts.tools.ports import free_ports
 
+pytestmark = pytest.mark.members
+
 START_SECONDS = 60.0
 PASSWORD = "a pass phrase for the demo"
 
@@ -106,10 +108,14 @@ def launch(tmp_path: Path) -> Iterator[Launch]:
 
 
 def test_start_stop_start_again(launch: Launch) -> None:
-    """The password is shown once, Ctrl-C ends all with status 0, the data stays, a dead node is named."""
-    process = launch.start()
+    """The password is shown once, `--empty` makes no space, Ctrl-C ends all with status 0, the data stays, a dead node is named."""
+    use_sample_spaces(launch)
+    process = launch.start("--empty")
     launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
-    assert "Password:      " in launch.output()
+    (password,) = re.findall(r"Password:      (\S+)", launch.output())
+    with Client([f"http://127.0.0.1:{port}" for port in launch.ports[1::2]]) as client:
+        client.login("admin", password)
+        assert (client.spaces(), client.premises.setup().has_space) == ([], False)
     assert all(f"http://127.0.0.1:{port}/" in launch.output() for port in launch.ports[1::2])
     for name in ("secret", "recovery.key"):
         assert (launch.data / name).stat().st_mode & 0o777 == 0o600
@@ -142,15 +148,6 @@ def use_sample_spaces(launch: Launch) -> None:
     document = yaml.safe_load(path.read_text())
     document["bootstrap"]["spaces"] = yaml.safe_load(SAMPLE.read_text())["bootstrap"]["spaces"]
     path.write_text(yaml.safe_dump(document))
-
-
-def test_an_empty_start_has_no_space(launch: Launch) -> None:
-    use_sample_spaces(launch)
-    launch.start("--empty", password=PASSWORD)
-    launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
-    with Client([f"http://127.0.0.1:{port}" for port in launch.ports[1::2]]) as client:
-        client.login("admin", PASSWORD)
-        assert (client.spaces(), client.premises.setup().has_space) == ([], False)
 
 
 def test_the_sample_has_something_to_see(launch: Launch) -> None:

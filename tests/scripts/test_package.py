@@ -13,19 +13,16 @@ from packaging.requirements import Requirement
 
 from deskraft.demo import SAMPLE
 from scripts.tools.cluster.cluster import ROOT
-from scripts.tools.release.wheel import build, copy_source, empty_environment
+from scripts.tools.release.wheel import copy_source, empty_environment
 from tests.scripts.test_launch import Launch
+
+pytestmark = pytest.mark.members
 
 
 def run(*command, **options):
     ended = subprocess.run(command, capture_output=True, text=True, check=False, **options)
     assert ended.returncode == 0, ended.stdout + ended.stderr
     return ended.stdout
-
-
-@pytest.fixture(scope="module")
-def wheel(tmp_path_factory):
-    return build(tmp_path_factory.mktemp("wheel"))
 
 
 def committed(folder):
@@ -86,8 +83,8 @@ def book_a_desk(python, folder, monkeypatch):
         launch.end()
 
 
-def test_the_wheel_has_the_page_and_no_stray_package(wheel):
-    names = set(zipfile.ZipFile(wheel).namelist())
+def test_the_wheel_has_the_page_and_no_stray_package(built_wheel):
+    names = set(zipfile.ZipFile(built_wheel).namelist())
     assert {name.partition("/")[0].partition("-")[0] for name in names} == {"deskraft", "client"}
     assert {"deskraft/api/web/index.html", "deskraft/api/web/locales/ru.json", "deskraft/py.typed"} <= names
 
@@ -96,10 +93,20 @@ def test_the_sample_is_the_cluster_file_of_the_repository():
     assert SAMPLE.read_bytes() == (ROOT / "cluster.yml").read_bytes(), "cp cluster.yml deskraft/"
 
 
-@pytest.mark.parametrize("pack", [None, as_sdist, as_zip, as_git_url], ids=["wheel", "sdist", "zip", "git"])
-def test_an_installation_books_a_desk(pack, wheel, tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    "pack",
+    [
+        pytest.param(
+            as_git_url, id="git"
+        ),  # the README's way: pip builds a wheel, from a clone without links
+        pytest.param(None, id="wheel", marks=pytest.mark.nightly),
+        pytest.param(as_sdist, id="sdist", marks=pytest.mark.nightly),
+        pytest.param(as_zip, id="zip", marks=pytest.mark.nightly),
+    ],
+)
+def test_an_installation_books_a_desk(pack, built_wheel, tmp_path, monkeypatch):
     python, packages = empty_environment(tmp_path / "environment")
-    source = pack(tmp_path) if pack else wheel
+    source = pack(tmp_path) if pack else built_wheel
     without_links = {
         "GIT_CONFIG_COUNT": "1",
         "GIT_CONFIG_KEY_0": "core.symlinks",
@@ -107,14 +114,14 @@ def test_an_installation_books_a_desk(pack, wheel, tmp_path, monkeypatch):
     }
     options = ["--no-deps", "--no-build-isolation", "--no-compile", "--ignore-installed", "--no-cache-dir"]
     run(python, "-m", "pip", "install", *options, source, env=os.environ | without_links, cwd=tmp_path)
-    released = {name for name in zipfile.ZipFile(wheel).namelist() if ".dist-info/" not in name}
+    released = {name for name in zipfile.ZipFile(built_wheel).namelist() if ".dist-info/" not in name}
     assert not {name for name in released if not (packages / name).is_file()}
     book_a_desk(python, tmp_path, monkeypatch)
 
 
 @pytest.mark.nightly
 @pytest.mark.timeout(1200)
-def test_the_lowest_allowed_versions_work(wheel, tmp_path, monkeypatch):
+def test_the_lowest_allowed_versions_work(built_wheel, tmp_path, monkeypatch):
     """Needs a package index. Also runs the tests that depend most on the libraries' behaviour."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     extras = project["optional-dependencies"]
@@ -127,7 +134,7 @@ def test_the_lowest_allowed_versions_work(wheel, tmp_path, monkeypatch):
     ]
     venv.create(tmp_path / "environment", with_pip=True)
     python = tmp_path / "environment/bin/python"
-    run(python, "-m", "pip", "install", wheel, *floors)
+    run(python, "-m", "pip", "install", built_wheel, *floors)
     book_a_desk(python, tmp_path, monkeypatch)
 
     tools = ["pytest", "pytest-asyncio", "pytest-timeout", "hypothesis", "jsonschema", "aiosmtpd", "trustme"]

@@ -51,6 +51,7 @@ TAIL_LINES = 25
 ENDS_NOW = "; exiting"  # the last words of `api.server.watchdog`
 PR_SET_PDEATHSIG = 1  # linux/prctl.h
 NODE_COMMAND = (sys.executable, "-m", "deskraft.console", "node")
+RUN_CONSOLE = "\nfrom deskraft.console import main\nmain(prog_name='deskraft')"
 LOG_LINE = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} (DEBUG|INFO|WARNING) ")
 
 SPACES: list[dict[str, Any]] = [
@@ -103,6 +104,19 @@ def start_command(command: Sequence[str], output: IO[bytes], environment: Mappin
 
 
 starter: Callable[[Sequence[str], IO[bytes], Mapping[str, str]], Process] = start_command
+
+
+def patched(code: str) -> tuple[str, ...]:
+    """A `deskraft` command that runs `code` first. The code must work whether or not the product is imported already."""
+    return sys.executable, "-c", code + RUN_CONSOLE
+
+
+def with_constants(values: Mapping[str, float]) -> tuple[str, ...]:
+    """A node command with other values for some `module.NAME`: for tests that would wait long for the product's own."""
+    code = (
+        f"from scripts.tools.small_limits import limited\nblock = limited({dict(values)})\nblock.__enter__()"
+    )
+    return *patched(code), "node"
 
 
 async def ended(

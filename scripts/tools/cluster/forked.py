@@ -1,16 +1,21 @@
 """`deskraft` commands forked from processes that have everything imported: for tests, which start hundreds of members.
 
-Importing what a member is made of takes Python a second of processor time, and a fork of a process that has done it a hundredth. The child gets the
+Importing what a member is made of and building the page takes seconds of processor time, and a fork almost none. The child gets the
 arguments, variables and output of the command and a session of its own, and runs the same console. Members take turns with three such
 processes, whose hashes have different seeds: a rule that depends on the order of a set is found out as among members that were started one by one.
 
 What the interpreter and the loader read at their start (`LD_PRELOAD`, `PYTHONTZPATH`, …) cannot be changed later. Such a start, and one under another
 command, is left to `start_command`.
+
+Forks differ from the product in two ways. They hash passwords at the lowest cost, unless `REAL_HASHING` is among their variables. And their
+leader looks for its own tasks more often, so a new cluster has the newest version at once instead of seconds into a test.
 """
 
 from __future__ import annotations
 
 import atexit
+import functools
+import gc
 import importlib
 import itertools
 import json
@@ -23,21 +28,30 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import IO, Any
 
+from aiohttp import web
+
 from scripts.tools.cluster import clocks
-from scripts.tools.cluster.cluster import CLUSTER, ROOT, Process, die_with_parent, start_command
+from scripts.tools.cluster.cluster import CLUSTER, ROOT, RUN_CONSOLE, Process, die_with_parent, start_command
 
 COMMAND = [sys.executable, "-m", "deskraft.console"]
 MODULES = (
     "deskraft.console",
+    "deskraft.api.server.preflight",
     "deskraft.api.server.process",
     "deskraft.api.server.watchdog",
+    "deskraft.client._async_client",
+    "deskraft.client.cli.main",
     "deskraft.offline",
+    "encodings.idna",
     "uvloop",
 )
+REAL_HASHING = {"DESKRAFT_TEST_REAL_HASHING": "1"}
 HASH_SEEDS = ("1", "2", "3")
-READ_LATER = ("DESKRAFT_", "PYTEST_", "XDG_", "HOME")  # variables that mean nothing to an interpreter's start
+# Variables that mean nothing to an interpreter's start, or whose absence does no harm.
+READ_LATER = ("DESKRAFT_", "PYTEST_", "XDG_", "HOME", "PYTHONUNBUFFERED")
 MESSAGE_BYTES = 1 << 18
 POLL_SECONDS = 0.005
+LEADER_TASKS_SECONDS = 0.03
 
 
 class Template:
@@ -109,18 +123,23 @@ class Templates:
 
     def __call__(self, command: Sequence[str], output: IO[bytes], environment: Mapping[str, str]) -> Process:
         """Start it, forked where that is the same."""
-        if list(command[: len(COMMAND)]) != COMMAND:
+        head, arguments = list(command[: len(COMMAND)]), list(command[len(COMMAND) :])
+        if head == COMMAND:
+            code = RUN_CONSOLE
+        elif head[:2] == [sys.executable, "-c"] and head[2].endswith(RUN_CONSOLE):  # `cluster.patched`
+            code = head[2]
+        else:
             return start_command(command, output, environment)
         self._templates = self._templates or [Template(seed) for seed in HASH_SEEDS]
         template = self._templates[next(self._turns)]
         if not template.fits(environment):
             return start_command(command, output, environment)
-        question = [list(command[len(COMMAND) :]), dict(environment)]
+        question = [code, arguments, dict(environment)]
         return Forked(template, template.request(question, output.fileno()))
 
 
-def serve(asked: socket.socket) -> list[str]:
-    """Answer until nobody asks any more. In a child: the arguments of its command."""
+def serve(asked: socket.socket) -> str:
+    """Answer until the socket is closed. Returns only in a child, with the code to run."""
     while True:
         message, files, _, _ = socket.recv_fds(asked, MESSAGE_BYTES, 1)
         if not message:
@@ -141,17 +160,30 @@ def serve(asked: socket.socket) -> list[str]:
         for standard in (1, 2):
             os.dup2(output, standard)
         os.close(output)
-        arguments, environment = question
+        code, sys.argv[1:], environment = question
         os.environ.clear()
         os.environ.update(environment)
         if clocks.VARIABLE in environment:
             exec(clocks.SITECUSTOMIZE, {})
-        return list(arguments)
+        if not REAL_HASHING.items() <= environment.items():
+            hashing: Any = sys.modules["deskraft.api.auth.password_hashing"]
+            hashing.Cost = functools.partial(hashing.Cost, memory_kib=8, passes=1)
+        return str(code)
+
+
+def prepare() -> None:
+    """Do once what every start would repeat, and whose result is cached."""
+    for module in MODULES:
+        importlib.import_module(module)
+    leader_tasks: Any = importlib.import_module("deskraft.node.leader_tasks")
+    leader_tasks.until_next = lambda _: LEADER_TASKS_SECONDS
+    router = web.UrlDispatcher()
+    for route in importlib.import_module("deskraft.api.app").routes_of(CLUSTER, bundled=True):
+        router.add_resource(route.path)  # `re` keeps the compiled patterns
+    gc.collect()
+    gc.freeze()  # or a child's first collection would copy every page
 
 
 if __name__ == "__main__":
-    for module in MODULES:
-        importlib.import_module(module)
-    importlib.import_module("deskraft.api.app").routes_of(CLUSTER, bundled=True)  # is remembered
-    sys.argv[1:] = serve(socket.socket(fileno=int(sys.argv[1])))
-    importlib.import_module("deskraft.console").main(prog_name="deskraft")
+    prepare()
+    exec(serve(socket.socket(fileno=int(sys.argv[1]))), {"__name__": "__main__"})
