@@ -48,14 +48,23 @@ AT_REST = """() => Promise.all(document.getAnimations()
     .filter((each) => each.effect.getComputedTiming().endTime !== Infinity)
     .map((each) => each.finished.catch(() => {})))"""  # what fades in has its colours at the end
 
+# Only the violations leave the page: the whole result is slow to transfer. No rule that runs reads the preloaded style sheets.
+RUN_AXE = """async () => {
+    const options = { resultTypes: ["violations"], selectors: false, preload: { assets: ["media"] } };
+    const { passes, violations } = await axe.run(options);
+    return { passes: passes.length, violations };
+}"""
+
 
 async def assert_accessible(page: Page) -> None:
     """axe-core, with all its rules, finds nothing in what is shown now, once it has come to rest.
 
     It is evaluated by the debugger, which the page's content security policy does not bind: the page is checked as it is served.
     """
+    if not await page.evaluate("'axe' in window"):
+        await page.evaluate(f"{AXE.axe_script}; null")
     await page.evaluate(AT_REST)
-    results = (await AXE.run(page)).response
+    results = await page.evaluate(RUN_AXE)
     assert results["passes"], "nothing was looked at"
     result = [
         f"{each['id']} ({each['impact']}): {each['help']}\n  "
