@@ -1,6 +1,6 @@
 """A real browser for tests: Debian's Chromium, driven by Playwright; the page is served by a cluster of three real processes.
 
-A module has one browser and, when it asks for `cluster`, one cluster; `CLUSTER = {…}` in the module gives arguments of `running_cluster`.
+All modules share one browser. A module that asks for `cluster` has its own; `CLUSTER = {…}` in the module gives arguments of `running_cluster`.
 Days that need a clock of their own ask for `node` instead: a node in memory, whose clock stands still. `open_page` gives pages of visitors
 who share nothing. Whatever a page throws, logs as an error or forbids by its content security policy fails the test at the end; refused
 calls do not, for a taken seat and a dead node are what tests are about. Without Chromium every test here is skipped, and says so.
@@ -20,7 +20,7 @@ from typing import Any
 import pytest
 import pytest_asyncio
 from aiohttp.test_utils import TestClient
-from playwright.async_api import Browser, ConsoleMessage, Page, async_playwright, expect
+from playwright.async_api import Browser, BrowserType, ConsoleMessage, Page, async_playwright, expect
 
 from deskraft.api.app import build_app
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
@@ -45,34 +45,40 @@ OpenPage = Callable[..., Awaitable[Page]]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """What lives as long as a module runs on the module's loop, and so do the tests."""
+    """The browser outlives the modules, so it and the tests run on the session's loop."""
     for item in items:
         if Path(__file__).parent in item.path.parents:
-            item.add_marker(pytest.mark.asyncio(loop_scope="module"), append=False)
+            item.add_marker(pytest.mark.asyncio(loop_scope="session"), append=False)
             item.add_marker(pytest.mark.skipif(CHROMIUM is None, reason=NEEDED))
             item.add_marker(pytest.mark.timeout(90))
 
 
-@pytest_asyncio.fixture(scope="module", loop_scope="module")
-async def browser(request: pytest.FixtureRequest) -> AsyncIterator[Browser]:
-    """One Chromium; each page gets a profile of its own within it.
+async def launch(chromium: BrowserType, executable: str | None) -> Browser:
+    """Start a browser; its sandbox does not work for root."""
+    return await chromium.launch(executable_path=executable, chromium_sandbox=os.getuid() != 0, args=OPTIONS)
 
-    Its headless shell is the same engine without windows and toolbars, and opens a page for a fifth of the CPU. A module that needs
-    notifications or installing says `FULL_BROWSER = True`.
-    """
-    shell = (
-        None if getattr(request.module, "FULL_BROWSER", False) else shutil.which("chromium-headless-shell")
-    )
-    async with async_playwright() as playwright:
-        sandboxed = os.getuid() != 0  # the sandbox is not for root
-        launched = await playwright.chromium.launch(
-            executable_path=shell or CHROMIUM, chromium_sandbox=sandboxed, args=OPTIONS
-        )
+
+@pytest_asyncio.fixture(scope="package", loop_scope="session")
+async def shared_browser() -> AsyncIterator[Browser]:
+    """Chromium's headless shell: the same engine without windows and toolbars, which opens a page for a fifth of the CPU."""
+    async with (
+        async_playwright() as playwright,
+        await launch(playwright.chromium, shutil.which("chromium-headless-shell") or CHROMIUM) as launched,
+    ):
         yield launched
-        await launched.close()
 
 
-@pytest_asyncio.fixture(scope="module", loop_scope="module")
+@pytest_asyncio.fixture(scope="module", loop_scope="session")
+async def browser(request: pytest.FixtureRequest, shared_browser: Browser) -> AsyncIterator[Browser]:
+    """Each page gets a profile of its own in it. A module that needs notifications or installing says `FULL_BROWSER = True`."""
+    if getattr(request.module, "FULL_BROWSER", False):
+        async with await launch(shared_browser.browser_type, CHROMIUM) as launched:
+            yield launched
+    else:
+        yield shared_browser
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="session")
 async def cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> AsyncIterator[ProcessCluster]:
@@ -100,7 +106,7 @@ def replica() -> FakeReplica:
     return FakeReplica()
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def node(request: pytest.FixtureRequest, replica: FakeReplica) -> AsyncIterator[Node]:
     """A node in memory: not a cluster, but any day one likes. `NODE_CONFIG` in the module replaces its configuration."""
     await bootstrap_cluster(replica)
@@ -110,7 +116,7 @@ async def node(request: pytest.FixtureRequest, replica: FakeReplica) -> AsyncIte
         yield Node(client, replica)
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def unbundled(replica: FakeReplica) -> AsyncIterator[Node]:
     """Like `node`, but it serves the modules of the page one by one."""
     await bootstrap_cluster(replica)
@@ -120,7 +126,7 @@ async def unbundled(replica: FakeReplica) -> AsyncIterator[Node]:
         yield Node(client, replica)
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
     """`await open_page(url, language="en", device="desktop", scheme="light", timezone="Europe/Moscow")`: the page of a new visitor.
 
@@ -174,7 +180,8 @@ async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
 
             page.on("console", logged)
             page.on("pageerror", lambda error: note(f"{error.message}\n{error.stack}"))
-            await page.goto(url)
+            if url != page.url:
+                await page.goto(url)
             return page
 
         yield opened

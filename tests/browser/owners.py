@@ -9,7 +9,7 @@ from playwright.async_api import Page, expect
 
 from tests.api.conftest import PASSWORD, Node
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import log_in
+from tests.browser.pages import goto_as, log_in
 
 # it is three in the afternoon in Moscow, on the Sunday
 SUNDAY, MONDAY, TUESDAY = (
@@ -43,13 +43,17 @@ async def set_clock(page: Page, node: Node) -> None:
 
 
 async def own_screen(
-    node: Node, open_page: OpenPage, route: str, host: str = "127.0.0.1", **options: Any
+    node: Node, open_page: OpenPage, route: str, host: str | None = None, **options: Any
 ) -> Page:
     """One of the screens, with Alice logged in and all of it read."""
     page = await open_page("about:blank", **options)
     await set_clock(page, node)
-    await page.goto(str(node.client.make_url(f"/#/{route}").with_host(host)))
-    await log_in(page, "alice", PASSWORD)
+    url = node.client.make_url(f"/#/{route}")
+    if host is None:
+        await goto_as(page, str(url), "alice", PASSWORD)
+    else:  # a name that only the browser may know
+        await page.goto(str(url.with_host(host)))
+        await log_in(page, "alice", PASSWORD)
     await expect(page.get_by_role("heading", level=1)).to_be_visible()
     await expect(page.locator(".skeleton")).to_have_count(0)
     return page

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Literal
 
 from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import Locator, Page, ViewportSize, expect
+from yarl import URL
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 NEEDED = "no Chromium on this machine (apt-get install chromium)"
@@ -29,10 +32,35 @@ async def log_in(page: Page, login: str, password: str) -> None:
     form = page.locator("dialog form")
     await form.locator("[name=username]").fill(login)
     await form.locator("[name=password]").fill(password)
-    async with page.expect_response(
-        lambda answer: "/api/v1/events" in answer.url and "authorization" in answer.request.headers
-    ):
+    async with _logging_in(page):
         await form.locator("button[type=submit]").click()
+
+
+async def goto_as(page: Page, url: str, login: str, password: str) -> None:
+    """Load the page with a session cookie, as a returning user does. Cheaper than `log_in`, for tests of other things."""
+    origin = URL(url).origin()
+    response = await page.request.post(
+        str(origin / "api/v1/auth/browser"),
+        data={"login": login, "password": password},
+        headers={"Origin": str(origin), "Deskraft-Page": "1"},
+    )
+    assert response.ok, await response.text()
+    # The bell is loaded last, and the stream is then opened again with its events.
+    async with _logging_in(page, event_type="deskraft.user.colleague-booked"):
+        await page.goto(url)
+
+
+@asynccontextmanager
+async def _logging_in(page: Page, event_type: str = "") -> AsyncIterator[None]:
+    """After the block, wait for the user's event stream and screens."""
+    async with page.expect_response(
+        lambda response: (
+            "/api/v1/events" in response.url
+            and event_type in response.url
+            and "authorization" in response.request.headers
+        )
+    ):
+        yield
     await expect(page.locator("#nav [data-view=mine]")).to_be_attached()
     await expect(page.locator("#account")).to_be_visible()
 

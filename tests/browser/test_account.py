@@ -17,7 +17,7 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 ME = "/api/v1/me"
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def alice(node: Node) -> str:
     """Her token on another device."""
     return await node.user("alice")

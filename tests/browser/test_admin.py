@@ -9,11 +9,12 @@ import re
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
+import pytest
 from playwright.async_api import Locator, Page, expect
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in
 from tests.browser.people import PASSWORD, Person
 
 CLUSTER = {"extra": {"outbox": {"webhook_allow": ["127.0.0.1"]}}}
@@ -45,8 +46,8 @@ async def a_space(admin: Person, space_id: str, *seats: str) -> None:
 
 async def as_admin(open_page: OpenPage, cluster: ProcessCluster, **options: Any) -> Page:
     """A page on which the administrator is logged in."""
-    page = await open_page(next(iter(cluster)).url, **options)
-    await log_in(page, ADMIN_LOGIN, ADMIN_PASSWORD)
+    page = await open_page("about:blank", **options)
+    await goto_as(page, next(iter(cluster)).url, ADMIN_LOGIN, ADMIN_PASSWORD)
     return page
 
 
@@ -171,8 +172,8 @@ async def test_a_user_is_blocked_and_falls_out_elsewhere(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
     ann = await Person.registered(cluster, "ann-blocked")
-    theirs = await open_page(list(cluster)[1].url)
-    await log_in(theirs, ann.login, PASSWORD)
+    theirs = await open_page("about:blank")
+    await goto_as(theirs, list(cluster)[1].url, ann.login, PASSWORD)
     await a_space(await Person.administrator(cluster), "freed", "F1")
     await ann.book("F1", in_days(9), space_id="freed")
     page = await as_admin(open_page, cluster)
@@ -350,6 +351,7 @@ async def test_a_space_closes_on_public_holidays(cluster: ProcessCluster, open_p
     await expect(page.locator("main")).to_contain_text("Painting")
 
 
+@pytest.mark.nightly  # test_every_view.py checks these views in the light theme
 async def test_every_view_is_usable_on_a_phone_in_the_dark_and_in_russian(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:

@@ -12,20 +12,20 @@ from tests.api.test_outbox import newest_place, settled
 from tests.api.test_webhooks import ALLOWING
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import assert_accessible, log_in, row_action
+from tests.browser.pages import assert_accessible, goto_as, row_action
 from tests.browser.test_admin import dialog, send, show
 
 NODE_CONFIG = ALLOWING
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def page(node: Node, open_page: OpenPage) -> Page:
     """The page, with an administrator who has a password."""
     user_id = await node.register("root")
     answer = await node.post(f"/api/v1/admin/users/{user_id}/promote", None, await node.admin())
     assert answer.status == 204
-    opened = await open_page(str(node.client.make_url("/")))
-    await log_in(opened, "root", PASSWORD)
+    opened = await open_page("about:blank")
+    await goto_as(opened, str(node.client.make_url("/")), "root", PASSWORD)
     return opened
 
 

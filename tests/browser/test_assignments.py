@@ -10,7 +10,7 @@ from tests.api.test_front_desk import id_of
 from tests.browser.booking import open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, row_action
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
 from tests.browser.test_desk import at_the_desk
 
 
@@ -49,8 +49,7 @@ async def test_a_fixed_desk(node: Node, open_page: OpenPage, language: str, devi
 
     own = await open_page("about:blank", language=language, device=device)
     await set_clock(own, node)
-    await own.goto(url)
-    await log_in(own, "bob", PASSWORD)
+    await goto_as(own, url, "bob", PASSWORD)
     await own.goto(url + "#/mine")
     await own.locator("[data-act=release]").click()
     await own.locator("dialog [name=first]").fill(TUESDAY)

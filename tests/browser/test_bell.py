@@ -13,7 +13,7 @@ from tests.api.test_front_desk import id_of
 from tests.api.test_who_is_in import show_to
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen
-from tests.browser.pages import assert_accessible, log_in, log_out
+from tests.browser.pages import assert_accessible, goto_as, log_out
 from tests.browser.people import PASSWORD, Person
 
 TOMORROW = (datetime.now(UTC) + timedelta(days=1)).replace(hour=9, minute=0, second=0, microsecond=0)
@@ -27,8 +27,8 @@ async def test_it_rings_once_for_each_event_and_goes_on_at_another_node(
     alice = await Person.registered(cluster, "alice", other)
     bob = await Person.registered(cluster, "bob", other)
     admin = await Person.administrator(cluster, other)
-    page = await open_page(serving.url, timezone="Pacific/Honolulu")
-    await log_in(page, "alice", PASSWORD)
+    page = await open_page("about:blank", timezone="Pacific/Honolulu")
+    await goto_as(page, serving.url, "alice", PASSWORD)
     await expect(page.locator("#bell")).to_be_visible()
     count, items = page.locator("#bell-count"), page.locator("#bell-list li")
     await bob.book("A1", TOMORROW + timedelta(hours=5))

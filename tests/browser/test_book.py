@@ -23,7 +23,7 @@ from tests.browser.booking import (
     tile,
 )
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as
 from tests.browser.people import PASSWORD, Person
 
 DAY = day_after(3)
@@ -39,9 +39,9 @@ async def visit(
     **visitor: Any,
 ) -> Page:
     """The booking screen on a day; logged in when there is a login."""
-    page = await open_page(f"{node.url}/#/book?space={space}&date={date_of(day)}", **visitor)
-    if login:
-        await log_in(page, login, PASSWORD)
+    url = f"{node.url}/#/book?space={space}&date={date_of(day)}"
+    page = await open_page("about:blank", **visitor)
+    await (goto_as(page, url, login, PASSWORD) if login else page.goto(url))
     await expect(stage(page)).to_have_attribute("data-day", f"{space} {date_of(day)}")
     return page
 

@@ -19,7 +19,7 @@ from tests.browser.pages import assert_accessible
 HQ = "/api/v1/admin/spaces/hq"
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def alice(node: Node) -> str:
     return await node.user("alice")
 

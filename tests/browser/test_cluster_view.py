@@ -8,7 +8,7 @@ from playwright.async_api import Locator, Page, Route, expect
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as
 
 READINGS = "import(document.querySelector('script[src*=\"app.js\"]').src.replace('app.js', 'screens/cluster/readings.js'))"
 BEFORE = 'deskraft_http_request_seconds_count{route="/book"} 10\n'
@@ -44,7 +44,8 @@ async def test_loads_are_reckoned_from_counters(unbundled: Node, open_page: Open
 
 
 @pytest.mark.parametrize(
-    ("language", "device", "scheme"), [("ru", "desktop", "light"), ("en", "phone", "dark")]
+    ("language", "device", "scheme"),
+    [pytest.param("ru", "desktop", "light", marks=pytest.mark.nightly), ("en", "phone", "dark")],
 )
 async def test_anybody_may_look(
     cluster: ProcessCluster, open_page: OpenPage, language: str, device: str, scheme: Scheme
@@ -100,8 +101,8 @@ async def test_administrators_hand_leadership_over_and_have_snapshots_written(
 ) -> None:
     leader = await cluster.wait_for_leader()
     heir = next(node for node in cluster if node is not leader)
-    page = await open_page(f"{leader.url}/#/cluster")
-    await log_in(page, ADMIN_LOGIN, ADMIN_PASSWORD)
+    page = await open_page("about:blank")
+    await goto_as(page, f"{leader.url}/#/cluster", ADMIN_LOGIN, ADMIN_PASSWORD)
     await expect(page.get_by_role("button", name=f"Make leader: {leader.id}")).to_be_hidden()
     await expect(member(page, leader.id)).to_contain_text("GiB")
     await page.get_by_role("button", name=f"Make leader: {heir.id}").click()

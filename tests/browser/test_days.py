@@ -10,19 +10,19 @@ from playwright.async_api import Page, expect
 from tests.api.conftest import PASSWORD, Node
 from tests.browser.booking import bar, drag, open_day
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import log_in
+from tests.browser.pages import goto_as
 
 HEADS = "[...document.querySelectorAll('[role=columnheader]')].slice(1).map((each) => each.textContent)"
 ROW = "[...document.querySelector('.book-row').querySelectorAll('[role=gridcell]')].map((each) => each.dataset.state)"
 NAMES = "[...document.querySelectorAll('[role=gridcell]')].map((each) => each.getAttribute('aria-label'))"
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def page(node: Node, open_page: OpenPage) -> Page:
     """The page in Honolulu, in English, with Alice logged in."""
     await node.register("alice")
-    opened = await open_page(str(node.client.make_url("/")), timezone="Pacific/Honolulu")
-    await log_in(opened, "alice", PASSWORD)
+    opened = await open_page("about:blank", timezone="Pacific/Honolulu")
+    await goto_as(opened, str(node.client.make_url("/")), "alice", PASSWORD)
     await expect(opened.get_by_role("grid")).to_be_visible()
     return opened
 

@@ -18,13 +18,14 @@ VICTIM = "victim@example.com"
     ("language", "device", "button", "done", "save", "refusal"),
     [
         ("ru", "phone", "Это не я", "Готово", "Сохранить", "отказался от наших писем до 2"),
-        (
+        pytest.param(
             "en",
             "desktop",
             "This was not me",
             "Done",
             "Save",
             "has opted out of our emails until",
+            marks=pytest.mark.nightly,
         ),
     ],
 )

@@ -12,7 +12,7 @@ from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, place, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, row_action
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
 
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
@@ -41,8 +41,7 @@ async def at_the_desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
     node.replica.set_clock(NOW)
     page = await open_page("about:blank", **options)
     await set_clock(page, node)
-    await page.goto(str(node.client.make_url("/").with_host("127.0.0.1")))
-    await log_in(page, "clerk", PASSWORD)
+    await goto_as(page, str(node.client.make_url("/").with_host("127.0.0.1")), "clerk", PASSWORD)
     return page
 
 
@@ -164,8 +163,7 @@ async def test_a_booking_is_asked_for_and_approved(
     await require_approval(node)
     person = await open_page("about:blank", language=language, device=device)
     await set_clock(person, node)
-    await person.goto(str(node.client.make_url("/").with_host("127.0.0.1")))
-    await log_in(person, "bob", PASSWORD)
+    await goto_as(person, str(node.client.make_url("/").with_host("127.0.0.1")), "bob", PASSWORD)
     await person.evaluate(f"location.hash = '#/door?space=hq&seat=A1&date={TUESDAY}&time=10:00'")
     bar = person.locator(".book-bar")
     await expect(bar).to_contain_text(ASKED[language][0])
@@ -258,8 +256,7 @@ async def test_a_walk_in_gets_a_useful_time(
     node.replica.set_clock(f"{MONDAY}T{time}:00+03:00")
     page = await open_page("about:blank")
     await set_clock(page, node)
-    await page.goto(str(node.client.make_url("/#/desk?as=list")))
-    await log_in(page, "clerk", PASSWORD)
+    await goto_as(page, str(node.client.make_url("/#/desk?as=list")), "clerk", PASSWORD)
     await page.get_by_role("button", name="Book for someone").click()
     await page.locator("dialog [name=who]").fill("Vera Orlova")
     await page.locator("dialog").get_by_role("button", name="Book").click()

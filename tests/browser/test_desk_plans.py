@@ -11,15 +11,19 @@ from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen, place, set_clock
-from tests.browser.pages import assert_accessible, log_in, row_action
+from tests.browser.pages import assert_accessible, goto_as, row_action
 
 
 async def desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
     await a_clerk(node)
     page = await open_page("about:blank", **options)
     await set_clock(page, node)
-    await page.goto(str(node.client.make_url(f"/#/desk?space=hq&date={MONDAY}").with_host("127.0.0.1")))
-    await log_in(page, "clerk", PASSWORD)
+    await goto_as(
+        page,
+        str(node.client.make_url(f"/#/desk?space=hq&date={MONDAY}").with_host("127.0.0.1")),
+        "clerk",
+        PASSWORD,
+    )
     await expect(page.locator(".desk [role=status]")).to_be_visible()
     return page
 

@@ -12,7 +12,7 @@ from tests.api.test_front_desk import a_clerk
 from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, own_screen, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in
 
 NOW = f"{MONDAY}T10:20:00+03:00"
 WORDS: dict[str, Any] = {
@@ -31,7 +31,7 @@ async def scanned(node: Node, open_page: OpenPage, seat: str, **options: Any) ->
     return page
 
 
-@pytest.mark.parametrize("language", ["en", "ru"])
+@pytest.mark.parametrize("language", ["en", pytest.param("ru", marks=pytest.mark.nightly)])
 async def test_a_free_seat_is_taken_by_one_press(node: Node, open_page: OpenPage, language: str) -> None:
     """After a log-in. The hour has begun, and one is there; leaving makes the seat free again."""
     alice = await node.register("alice")
@@ -81,7 +81,7 @@ async def test_a_link_with_a_time_has_made_the_choice(node: Node, open_page: Ope
     await expect(page.locator("#main")).to_contain_text("no longer exists")
 
 
-@pytest.mark.parametrize("language", ["en", "ru"])
+@pytest.mark.parametrize("language", [pytest.param("en", marks=pytest.mark.nightly), "ru"])
 async def test_a_screen_shows_what_is_free_until_it_is_taken_away(
     node: Node, open_page: OpenPage, language: str
 ) -> None:
@@ -115,8 +115,8 @@ async def test_a_screen_shows_what_is_free_until_it_is_taken_away(
 
 async def test_staff_sets_up_screens_and_prints_codes(node: Node, open_page: OpenPage) -> None:
     await a_clerk(node)
-    page = await open_page(str(node.client.make_url("/")))
-    await log_in(page, "clerk", PASSWORD)
+    page = await open_page("about:blank")
+    await goto_as(page, str(node.client.make_url("/")), "clerk", PASSWORD)
     await page.locator("#nav").get_by_role("link", name="Front desk").click()
     await page.locator("#desk-more").click()
     await page.get_by_role("button", name="Screens and QR codes").click()

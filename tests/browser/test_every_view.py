@@ -15,7 +15,7 @@ from playwright.async_api import Page, expect
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.browser.booking import date_of, set_hours, tile
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as
 from tests.browser.people import PASSWORD
 from tests.browser.world import CLUSTER as CLUSTER  # how the fixture `cluster` is made here
 from tests.browser.world import World
@@ -38,7 +38,7 @@ def routes() -> list[str]:
     return sorted(paths - {"admin/space"}) + spaces
 
 
-@pytest_asyncio.fixture(scope="module", loop_scope="module")
+@pytest_asyncio.fixture(scope="module", loop_scope="session")
 async def world(cluster: ProcessCluster) -> World:
     """Something is there to be seen."""
     return await World.made(cluster)
@@ -69,8 +69,8 @@ async def go(page: Page, route: str) -> None:
 async def test_axe_finds_nothing_and_nothing_is_too_wide(
     cluster: ProcessCluster, world: World, open_page: OpenPage, language: str, device: str, scheme: Scheme
 ) -> None:
-    page = await open_page(next(iter(cluster)).url, language=language, device=device, scheme=scheme)
-    await log_in(page, ADMIN_LOGIN, ADMIN_PASSWORD)
+    page = await open_page("about:blank", language=language, device=device, scheme=scheme)
+    await goto_as(page, next(iter(cluster)).url, ADMIN_LOGIN, ADMIN_PASSWORD)
     found = []
     for route in [*routes(), f"book?space=loft&date={date_of(world.at(0, 12))}"]:
         await go(page, route)

@@ -48,7 +48,7 @@ async def bootstrapped(replica, config_path):
         yield Node(client, replica)
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def fresh(replica, tmp_path):
     scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
     async with bootstrapped(replica, tmp_path / "cluster.yml") as node:
@@ -113,7 +113,7 @@ async def join(node, open_page, link, username, **options):
     return page
 
 
-@pytest.mark.parametrize("language", OFFICES)
+@pytest.mark.parametrize("language", ["en", pytest.param("ru", marks=pytest.mark.nightly)])
 async def test_a_manager_sets_up_an_office_and_an_invited_member_books(fresh, open_page, language):
     name, desks, desk = OFFICES[language]
     page = await visit(fresh, open_page, language=language)

@@ -102,7 +102,7 @@ class Wire:
         return len(open_) == 1 and "/api/v1/events" in open_[0]
 
 
-@pytest_asyncio.fixture(scope="module", loop_scope="module")
+@pytest_asyncio.fixture(scope="module", loop_scope="session")
 async def demo(cluster: ProcessCluster) -> str:
     """The address of the demo with its sample office."""
     await furnish(cluster.urls, ADMIN_LOGIN, ADMIN_PASSWORD)

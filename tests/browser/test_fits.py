@@ -133,7 +133,7 @@ async def test_text_at_400_percent(node: Node, open_page: OpenPage) -> None:
     assert covered <= 256 / 2
 
 
-@pytest.mark.parametrize("device", ["desktop", "phone"])
+@pytest.mark.parametrize("device", [pytest.param("desktop", marks=pytest.mark.nightly), "phone"])
 async def test_a_week_of_a_seat(node: Node, open_page: OpenPage, device: str) -> None:
     """When it is free on seven days, as it is now; a free hour leads to its day with the choice made."""
     bob = await node.user("bob")

@@ -16,7 +16,7 @@ from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_sc
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def alice(node: Node) -> str:
     """Her token; she is the one who looks at the page."""
     return await node.user("alice")

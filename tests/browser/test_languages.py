@@ -17,7 +17,7 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 LOCALES = Path(deskraft.api.static_site.__file__).parent / "web" / "locales"
 
 
-@pytest.mark.parametrize("language", ["de", "kk"])
+@pytest.mark.parametrize("language", [pytest.param("de", marks=pytest.mark.nightly), "kk"])
 async def test_another_language_is_chosen(node: Node, open_page: OpenPage, language: str) -> None:
     words = json.loads((LOCALES / f"{language}.json").read_text(encoding="utf-8"))
     await node.register("alice")

@@ -11,7 +11,7 @@ from deskraft.client._async_client import Client
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.servers.calendar_client import CalendarClient
 from scripts.tools.servers.mail_server import mail_server
-from tests.browser.pages import log_in
+from tests.browser.pages import goto_as
 from tests.browser.test_meeting_series import answer_for, book_weekly, edit, move
 from tests.integration.test_mail import CODE, PHRASE, mail, person
 
@@ -66,8 +66,8 @@ async def test_a_weekly_meeting_with_colleagues_and_a_guest(tmp_path, open_page)
             for name in names:
                 assert calendars[f"{name}@example.org"].appointments == times, name
 
-        page = await open_page(f"{cluster.urls[0]}/#/rooms?date={first_day}", timezone="Europe/Berlin")
-        await log_in(page, "alice", PHRASE)
+        page = await open_page("about:blank", timezone="Europe/Berlin")
+        await goto_as(page, f"{cluster.urls[0]}/#/rooms?date={first_day}", "alice", PHRASE)
         everyone = ["alice", "bob", "carol", "vera"]
         await book_weekly(page, "B1", "10:00", "Budget", 10, ["bob", "carol"], ["Vera <vera@example.org>"])
         await check(everyone, 10)
@@ -82,8 +82,8 @@ async def test_a_weekly_meeting_with_colleagues_and_a_guest(tmp_path, open_page)
         link = re.search(f"{PAGE}(/decline/\\S+)", invitation.body("plain"))[1]
         guest = await open_page(cluster.urls[1] + link, device="phone")
         await expect(guest.get_by_role("button", name="Only this date")).to_have_count(10)
-        desk = await open_page(f"{cluster.urls[2]}/#/desk?date={first_day}", timezone="Europe/Berlin")
-        await log_in(desk, ADMIN_LOGIN, ADMIN_PASSWORD)
+        desk = await open_page("about:blank", timezone="Europe/Berlin")
+        await goto_as(desk, f"{cluster.urls[2]}/#/desk?date={first_day}", ADMIN_LOGIN, ADMIN_PASSWORD)
         await desk.locator("main [type=search]").fill("vera")
         await expect(desk.locator("[data-visitor]")).to_contain_text(["Vera"])
         await answer_for(page, 3, "cancel", "Only this one", 9)

@@ -7,7 +7,7 @@ from tests.api.test_admin_spaces import good
 from tests.api.test_directory import LISTING, SETTINGS
 from tests.api.test_rooms import Office
 from tests.browser.owners import MONDAY, called, own_screen, place, set_clock
-from tests.browser.pages import log_in
+from tests.browser.pages import goto_as
 from tests.browser.test_room_timeline import cell
 from tests.browser.test_rooms import look
 
@@ -23,8 +23,7 @@ async def test_the_search_says_why_it_finds_no_colleague(node, open_page):
     await node.post(f"/api/v1/admin/users/{office.bob_id}/promote", None, office.admin)
     bob = await open_page("about:blank", language="ru", device="phone")
     await set_clock(bob, node)
-    await bob.goto(str(node.client.make_url("/#/admin/registration")))
-    await log_in(bob, "bob", PASSWORD)
+    await goto_as(bob, str(node.client.make_url("/#/admin/registration")), "bob", PASSWORD)
     await bob.locator("[name=directory]").select_option("everyone")
     async with bob.expect_response(lambda response: response.request.method == "PATCH"):
         await bob.locator("main form button.main").click()

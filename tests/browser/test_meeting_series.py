@@ -7,7 +7,7 @@ from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS, id_of
 from tests.api.test_rooms import Office
 from tests.browser.owners import MONDAY, own_screen, set_clock
-from tests.browser.pages import log_in, row_action
+from tests.browser.pages import goto_as, row_action
 from tests.browser.test_desk_plans import submit
 from tests.browser.test_room_timeline import cell
 from tests.browser.test_rooms import invite, look
@@ -82,8 +82,7 @@ async def test_the_organiser_changes_one_date_or_all(node, open_page):
 
     other = await open_page("about:blank", language="en", device="phone")
     await set_clock(other, node)
-    await other.goto(page.url)
-    await log_in(other, "bob", PASSWORD)
+    await goto_as(other, page.url, "bob", PASSWORD)
     await answer_for(other, 0, "decline", "Only this one", 3)
     await expect(rows.filter(has_text="Declined: bob")).to_have_count(1)
     await answer_for(other, 1, "decline", "All dates (3)", 0)

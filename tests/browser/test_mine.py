@@ -21,13 +21,13 @@ NAMES = {
 }
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def alice(node: Node) -> str:
     """Her token; she is the one who looks at the page."""
     return await node.user("alice")
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def bob(node: Node) -> str:
     """The token of somebody else."""
     return await node.user("bob")

@@ -36,7 +36,7 @@ WORDS = {
 }
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def alice(node: Node) -> str:
     """Her token; she is the one who looks at the page."""
     return await node.user("alice")

@@ -17,7 +17,7 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 HOUR = 48  # px that an hour is tall
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def alice(node: Node) -> str:
     """Her token; she is the one who looks at the page."""
     return await node.user("alice")
@@ -48,7 +48,7 @@ async def drag(
     await page.mouse.up()
 
 
-@pytest.mark.parametrize("device", ["desktop", "phone"])
+@pytest.mark.parametrize("device", [pytest.param("desktop", marks=pytest.mark.nightly), "phone"])
 async def test_a_week_is_seen_at_once(node: Node, open_page: OpenPage, alice: str, device: str) -> None:
     """What begins at one time stands side by side; a day leads to what is free then; one finds the week beside the list."""
     first, second = (

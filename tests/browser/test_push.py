@@ -32,7 +32,7 @@ CARDBOARD = f"""
 """
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def public(replica: FakeReplica) -> AsyncIterator[Node]:
     """A node whose page has an address of its own."""
     await bootstrap_cluster(replica)

@@ -11,7 +11,7 @@ from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_rooms import Office
 from tests.browser.booking import bar, set_hours, tile
 from tests.browser.owners import MONDAY, own_screen, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as
 from tests.browser.test_desk_plans import submit
 
 
@@ -57,8 +57,7 @@ async def test_a_meeting_from_the_search_to_a_decline(node, open_page, language,
 
     other = await open_page("about:blank", language=language, device=device)
     await set_clock(other, node)
-    await other.goto(page.url)
-    await log_in(other, "bob", PASSWORD)
+    await goto_as(other, page.url, "bob", PASSWORD)
     await expect(other.locator("[data-booking]")).to_contain_text("Budget")
     await expect(other.locator("[data-act=cancel]")).to_have_count(0)
     await look(other)

@@ -36,7 +36,7 @@ COUNT_ACTIONS = """() => {
 }"""
 
 
-@pytest_asyncio.fixture(loop_scope="module")
+@pytest_asyncio.fixture(loop_scope="session")
 async def empty_cluster(replica, tmp_path):
     document = yaml.safe_load(SAMPLE.read_text())
     document["bootstrap"]["spaces"] = []
@@ -131,7 +131,9 @@ async def test_an_empty_cluster_becomes_a_working_office_in_35_actions(empty_clu
     await log_in(later, "Carla@example.com", PASSWORD)
 
 
-@pytest.mark.parametrize(("language", "device"), [("en", "desktop"), ("ru", "phone")])
+@pytest.mark.parametrize(
+    ("language", "device"), [pytest.param("en", "desktop", marks=pytest.mark.nightly), ("ru", "phone")]
+)
 async def test_people_offers_the_import_and_invites_again(empty_cluster, open_page, language, device):
     node = empty_cluster
     await sends_mail(node)
