@@ -294,10 +294,12 @@ class LibraryPerson(Person):
         self.live.clear()
         await self.close()
         self._client = Client(self._urls, random=self.rng)
+        user = None
         while not self.storm.stopping.is_set():
             try:
-                with self._counted("register", write=True):
-                    user = await self._client.register(login, PASSWORD, key=f"register {login}")
+                if user is None:  # its key may be forgotten before a log-in succeeds
+                    with self._counted("register", write=True):
+                        user = await self._client.register(login, PASSWORD, key=f"register {login}")
                 with self._counted("log in", write=True):
                     await self._client.login(login, PASSWORD)
             except NoNodeAnswers:
@@ -307,6 +309,7 @@ class LibraryPerson(Person):
                 # Too much to do is an answer; that nobody of this name is known is not.
                 if error.status != 429 and not no_room:
                     self.storm.diary.strange.append(f"{login} was refused: {error.status} {error.code}")
+                    await self.storm.stopping.wait()  # asking again would only repeat the violation
                 await asyncio.sleep(0.2)
                 continue
             self.user_id = user.id
