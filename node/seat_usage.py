@@ -109,11 +109,13 @@ def _ended_early(state: State, space_id: str, start_cell: int, end_cell: int) ->
 
 def _bits(days: SeatDays, start_cell: int, end_cell: int) -> int:
     """As `cells_between`, in time that grows with the days and not with their square."""
-    first, last = start_cell // CELLS_PER_DAY, (end_cell - 1) // CELLS_PER_DAY
-    size = CELLS_PER_DAY // 8
-    parts = [bytes(size)] * (last - first + 1)
-    for day in days.keys() & range(first, last + 1):
+    span = days_of(start_cell, end_cell)
+    taken = [day for day in days if day in span] if len(days) < len(span) else days.keys() & span
+    if not taken:
+        return 0
+    first, size = min(taken), CELLS_PER_DAY // 8
+    parts = [bytes(size)] * (max(taken) - first + 1)
+    for day in taken:
         parts[day - first] = days[day].to_bytes(size, "little")
-    return int.from_bytes(b"".join(parts), "little") >> start_cell % CELLS_PER_DAY & (
-        (1 << (end_cell - start_cell)) - 1
-    )
+    bits, offset = int.from_bytes(b"".join(parts), "little"), first * CELLS_PER_DAY - start_cell
+    return (bits << offset if offset >= 0 else bits >> -offset) & ((1 << (end_cell - start_cell)) - 1)

@@ -340,13 +340,13 @@ class Index:
             (1 << (end_cell - first_cell)) - 1,
             first_cell % PERIOD_CELLS,
         )
-        # Popped, because freeing all of it in one go would hold the interpreter lock for milliseconds.
-        return {
-            seat_id: int.from_bytes(b"".join([seats.pop(seat_id, empty) for seats in periods]), "little")
-            >> shift
-            & mask
-            for seat_id in paced(seat_ids)
-        }
+        present = {seat_id for seats in paced(periods) for seat_id in seats}
+        bitmaps = dict.fromkeys(seat_ids, 0)
+        for seat_id in paced([seat_id for seat_id in bitmaps if seat_id in present]):
+            # Popped, because freeing all of it in one go would hold the interpreter lock for milliseconds.
+            joined = b"".join([seats.pop(seat_id, empty) for seats in periods])
+            bitmaps[seat_id] = int.from_bytes(joined, "little") >> shift & mask
+        return bitmaps
 
 
 def _batch(data: bytes) -> columns.Batch:
