@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from scripts.tools.benchmarks.load import NOT_NOW
 
 USERS = 100
-AT_ONCE = 24  # below what a node lets wait for its password hasher
+AT_ONCE = 4  # for each node: a longer queue for its password hasher can time out as a whole on a slow machine
 ATTEMPTS = 200
 PAGE_LIMIT = 100
 RETRY_SECONDS = 0.2
@@ -107,10 +107,10 @@ def unchecked_users() -> list[User]:
 
 async def sign_in(addresses: list[tuple[str, int]], count: int = USERS) -> list[User]:
     """Register and log in all users. That is two argon2 hashes each, the slow part of the preparation."""
-    room = asyncio.Semaphore(AT_ONCE)
+    slots = [asyncio.Semaphore(AT_ONCE) for _ in addresses]
 
     async def one(number: int) -> User:
-        async with room:
+        async with slots[number % len(addresses)]:
             requester = Requester(addresses[number % len(addresses)])
             body = credentials(number)
             login = body["login"]
