@@ -66,6 +66,15 @@ def built_wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
+def real_hashing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Forked members hash passwords at the product's cost."""
+    from scripts.tools.cluster.forked import REAL_HASHING
+
+    for name, value in REAL_HASHING.items():
+        monkeypatch.setenv(name, value)
+
+
+@pytest.fixture
 def since(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str, int], None]]:
     """Let a command, another record or a field of one have come with a version; see `versions.SINCE`."""
 

@@ -21,7 +21,6 @@ import pytest
 
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.cluster.cluster import SPACES, ProcessCluster, running_cluster
-from scripts.tools.cluster.forked import REAL_HASHING
 from scripts.tools.cluster.raw import PASSWORD, Raw, RawResponse, slot
 from scripts.tools.seeds import seed_of_run
 
@@ -277,12 +276,13 @@ async def _with_bad_tokens(cluster: ProcessCluster, ada: Raw) -> None:
         assert response.status == 401, scheme
 
 
+@pytest.mark.usefixtures("real_hashing")
 async def test_a_hundred_guesses_at_a_password(tmp_path: Path) -> None:
     """A node that is asked to check a storm of wrong passwords answers 401 and then 429 with Retry-After, every one of them
     within the time of a request; bookings on the same node go on meanwhile, and its owner may still come in from a known device.
     """
     rng = random.Random(seed_of_run())
-    async with running_cluster(tmp_path, environment_of=lambda _: REAL_HASHING) as cluster:
+    async with running_cluster(tmp_path) as cluster:
         n1, n2, _ = cluster
         ada = await Raw(cluster.session).sign_in([n2], "ada", rng=rng)
         guesses = [

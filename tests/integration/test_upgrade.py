@@ -5,11 +5,14 @@ from __future__ import annotations
 import gc
 from pathlib import Path
 
+import pytest
+
 from scripts.tools.release import kept
 from scripts.tools.release.drill import Plan, run, summary
 from scripts.tools.release.wheel import build
 
 
+@pytest.mark.usefixtures("real_hashing")
 async def test_nobody_notices_an_upgrade(tmp_path: Path) -> None:
     """There, back on one member, and there again; the leader dies in between."""
     known = kept.releases()
