@@ -87,6 +87,6 @@ async def test_a_backup_restores_whole(release, tmp_path):
             call.access_tokens["cat"] = await log_in_with_second_factor(cluster, clock, recording)
         # A restore ends sessions, API tokens and invitations on purpose.
         reads = [r for r in recording.reads_at_backup if r.user != "token" and r.path != "/admin/invitations"]
-        by_logging_in = ("/sessions", "/used_at")
-        assert not [d for d in await changed(call, reads) if not d.partition(":")[0].endswith(by_logging_in)]
+        expected = ("/sessions", "/used_at", "/invitation")
+        assert not [d for d in await changed(call, reads) if not d.partition(":")[0].endswith(expected)]
         cluster.assert_no_traceback()
