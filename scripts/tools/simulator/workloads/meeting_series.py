@@ -44,7 +44,8 @@ def next_act(user_id: str, name: str, state: State, regulars: tuple[str, ...], r
         return "decline-series", DeclineAsGuest(booking_id, rng.randint(1, 3), series=True)
     if roll < 0.5:
         return "rest", CancelSeries(series_id, "", name)
-    subject, new_list = rng.choice(((name, None), (None, invitations), (name, invitations)))
+    sets_title, sets_list = rng.choice(((True, False), (False, True), (True, True)))
+    subject, new_list = name if sets_title else None, invitations if sets_list else None
     return "change-series", ChangeSeries(series_id, rng.choice(("", booking_id)), subject, new_list)
 
 
@@ -53,7 +54,7 @@ def complaints(acts: list[Act], state: State) -> Iterator[str]:
     last: dict[str, ChangeSeries] = {}
     refused: set[str] = set()
     uncertain: set[str] = set()  # series whose owner lost the session between two attempts
-    answered = [(act.operation, outcome) for act in acts if (outcome := act.operation.outcome) is not None]
+    answered = [(act.operation, act.operation.outcome) for act in acts if act.operation.outcome is not None]
     for operation, outcome in sorted(answered, key=lambda pair: (pair[1].index, pair[1].position)):
         if not isinstance(change := operation.command, ChangeSeries) or change.subject is None:
             continue

@@ -177,8 +177,9 @@ class Product:
             and rooms.is_ready(state)
             and rng.random() < MEETINGS_SHARE
         ):
-            workload = meeting_series if version_4 and rng.random() < SERIES_SHARE else rooms
-            chosen = workload.next_act(person.id, name, state, REGULARS, rng)
+            about_series = version_4 and rng.random() < SERIES_SHARE
+            next_act = meeting_series.next_act if about_series else rooms.next_act
+            chosen = next_act(person.id, name, state, REGULARS, rng)
         elif self._second_factors and state.version > 1 and rng.random() < FACTOR_SHARE:
             chosen = factors.next_act(person.id, name, state, REGULARS, rng)
         elif self._fixed_desks and state.version >= SINCE["AssignSeat"] and rng.random() < FIXED_DESKS_SHARE:
