@@ -39,7 +39,7 @@ BATCH_EVENTS = 32  # written to a stream at once
 RETRY_MS = 1_000  # a browser's reconnection delay
 LOST_SECONDS = 5.0  # without a leader or hopelessly behind, before readers are sent elsewhere
 TICK_SECONDS = 1.0
-STREAMS_A_TURN = 10  # a request needs a dozen turns of the loop, and waits for so many writes in each
+STREAMS_A_TURN = 25  # a request needs a dozen turns of the loop, and waits for so many writes in each
 _REST_SECONDS = 0.1  # at most, between two passes: an event may wait for two passes and this
 
 _ChunkKey = tuple[EventPosition, EventFilter, frozenset[tuple[str, str]] | None]
