@@ -3,7 +3,7 @@
 // judges it again.
 
 import { onConnection, onRefusal, origin, preloaded } from "./lib/api.js";
-import { byId, clear, el, icon, nextTask } from "./lib/dom.js";
+import { byId, clear, el, icon, nextTask, painted } from "./lib/dom.js";
 import { beginToFollow, follow } from "./lib/event_stream.js";
 import { language, languages, onLanguage, recall, switchLanguage, translate } from "./lib/i18n.js";
 import { late, others, prefetchControls } from "./lib/others.js";
@@ -296,6 +296,7 @@ async function start() {
   drawConnection(byId("connection").dataset.state);
   await show();
   preloaded.clear();
+  if (isStranger) await painted(); // the requests that follow must not delay the first picture of the day
   await nextTask();
   if (isStranger && !user()) busy(null, renew);
   beginToFollow();

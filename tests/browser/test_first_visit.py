@@ -43,6 +43,20 @@ COUNT_SHIFTS = """
             shifts.push({ value, moved: sources.map(({ node }) => node?.className || node?.nodeName) });
     }).observe({ type: "layout-shift", buffered: true });
 """
+# How many frames with the plan had begun at the first request of each path, by its last segment.
+COUNT_FRAMES = """
+    globalThis.framesBefore = {};
+    let frames = 0;
+    (function count() {
+        if (document.querySelector(".plan-view")?.checkVisibility()) frames += 1;
+        requestAnimationFrame(count);
+    })();
+    const send = fetch;
+    globalThis.fetch = (url, options) => {
+        framesBefore[new URL(url, location).pathname.split("/").pop()] ??= frames;
+        return send(url, options);
+    };
+"""
 
 
 class Wire:
@@ -186,6 +200,16 @@ async def test_the_space_is_named_before_the_script_is_there(node: Node, open_pa
     await (await script).continue_()
     await expect(page.locator(FREE).first).to_be_visible()
     assert await name.bounding_box() == before
+
+
+async def test_the_plan_is_painted_before_further_requests(demo: str, open_page: OpenPage) -> None:
+    """Otherwise the session check and the event stream are on the critical path of the largest paint."""
+    page = await open_page("about:blank", device="phone")
+    await page.add_init_script(COUNT_FRAMES)
+    async with page.expect_response("**/events?*"):
+        await page.goto(demo)
+    frames = await page.evaluate("framesBefore")
+    assert frames["token"] >= 2 and frames["events"] >= 2, frames
 
 
 async def test_a_first_visit_does_not_block(node: Node, browser: Browser, open_page: OpenPage) -> None:

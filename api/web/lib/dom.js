@@ -46,6 +46,11 @@ export const findAll = (node, selector) => [...node.querySelectorAll(selector)];
 /** Lets the browser paint, or answer a tap, between two pieces of work, where it can. */
 export const nextTask = () => globalThis.scheduler?.postTask(() => {}, { priority: "background" });
 
+/** Resolves when the page's present state has been painted: at the start of the frame after the next. At once in a hidden tab, which has no frames. */
+export async function painted() {
+  for (let frames = 0; frames < 2 && !document.hidden; frames += 1) await new Promise(requestAnimationFrame);
+}
+
 /** Run each step in a task of its own. Code that runs for the first time is slow, and so is the first use of a locale or font. */
 export async function inSteps(...steps) {
   for (const step of steps) {
