@@ -58,6 +58,8 @@ PAGES = "/api/v1/auth/browser"  # and below: what pages call, with a cookie
 ENDING = r"^/api/v1/(me|me/password|me/sessions/\{session_id\}|auth/(logout|logout-everywhere|refresh))$"
 # 422 is "never possible" here, also for what no schema can say (a time between slots, an unknown zone); the others likewise depend on the moment.
 ACCEPTED = ["2xx", "3xx", "401", "403", "404", "409", "410", "412", "421", "422", "429", "503"]
+# The default of schemathesis, and 413: a body with more JSON values than its schema allows is refused before it is parsed.
+REJECTED = ["400", "401", "403", "404", "405", "406", "409", "413", "415", "422", "428", "429", "5xx"]
 # HTTP lets anybody add header fields (RFC 9110, 5.1): that they are passed over is no fault.
 NO_FAULT = "in header - object with unexpected properties"
 
@@ -371,6 +373,7 @@ def _config(plan: Plan, seed: int) -> SchemathesisConfig:
             "checks": {
                 "not_a_server_error": {"expected-statuses": ["2xx", "3xx", "4xx", "503"]},
                 "positive_data_acceptance": {"expected-statuses": ACCEPTED},
+                "negative_data_rejection": {"expected-statuses": REJECTED},
                 "ignored_auth": {"enabled": who is not None},
             },
             **({"auth": {"dynamic": {"openapi": {"bearer": log_in}}}} if who is not None else {}),
