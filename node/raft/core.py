@@ -603,7 +603,7 @@ class Core:
         self._release_reads()  # after `tick`, in which a single voter answers itself
         if now >= self._expire_at:
             self._expire_at = now + EXPIRE_SECONDS
-            self._cancel_booking(self.queue.refuse_overdue(now, overloaded=self._may_stamp()))
+            self._send_refusals(self.queue.refuse_overdue(now, overloaded=self._may_stamp()))
             self.requests.expire(now)
         if self.requests.failed:
             self._effects.extend(Fail(request_id, failure) for request_id, failure in self.requests.failed)
@@ -734,10 +734,10 @@ class Core:
         if not self._was_leading:
             self.guard.needs_snapshot.clear()
             self.leader_reads.abandon()
-            self._cancel_booking(self.queue.refuse_all())
+            self._send_refusals(self.queue.refuse_all())
         self.elections.sync_visible_peers()
 
-    def _cancel_booking(self, refusals: list[tuple[str, m.Refused]]) -> None:
+    def _send_refusals(self, refusals: list[tuple[str, m.Refused]]) -> None:
         for origin, refused in refusals:
             if origin == self.node_id:
                 self.requests.on_refused(refused, self._monotonic())
