@@ -120,6 +120,15 @@ def test_what_stays_behind_a_snapshot_is_bounded_in_bytes(monkeypatch: pytest.Mo
     assert leader.journal.last_index - leader.journal.first_index == 3
 
 
+@pytest.mark.parametrize(("max_bytes", "first_index"), [(299, 8), (300, 7)])
+def test_trimming_keeps_the_entries_that_fit_the_byte_limit(max_bytes: int, first_index: int) -> None:
+    journal = RaftLog()
+    for index in range(2, 12):
+        journal.add(b"x" * 100, index, 1)
+    journal.trim_behind(10, max_entries=5, max_bytes=max_bytes)
+    assert journal.first_index == first_index
+
+
 def test_the_size_of_the_log_in_memory_is_known() -> None:
     """However entries come and go."""
     journal = RaftLog()

@@ -22,6 +22,7 @@ from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.approval.model import BookingApproved
+from deskraft.statemachine.booking.assignments.model import AssignmentChanged
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, SeatBooked
 from deskraft.statemachine.booking.moves.model import BookingMoved
 from deskraft.statemachine.booking.waitlist.model import WaitingEnded
@@ -93,6 +94,13 @@ def test_what_is_nobodys_belongs_to_nobody() -> None:
     public_event = to_public_event(BookingCancelled(booking, ERASED, 6))
     assert public_event.users == ()
     assert seen_by(public_event, ERASED) is public_event.public
+
+
+@pytest.mark.parametrize(("holder", "shown"), [("ann", "ann"), (ERASED, None)])
+def test_an_assignment_names_its_holder_unless_erased(holder: str, shown: str | None) -> None:
+    event = next(event for event in EVERY_EVENT if isinstance(event, AssignmentChanged))
+    event = replace(event, assignment=replace(event.assignment, user_id=holder))
+    assert to_public_event(event).data["user_id"] == shown
 
 
 def test_the_reason_of_waiting_no_longer_is_its_type() -> None:

@@ -142,3 +142,8 @@ def test_every_mistake_is_one_line(tmp_path: Path, old: str, new: str, expected:
         _outbox(tmp_path, FULL.replace(old, new, 1))
     assert str(caught.value).startswith(f"cluster.yml: {expected}")
     assert "\n" not in str(caught.value)
+
+
+def test_a_mistyped_key_of_syslog_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match=r"syslog\.cafile: unknown key; did you mean ca_file\?"):
+        _outbox(tmp_path, GOOD + 'syslog: {server: "tls://siem.example.org", cafile: ca.pem}\n')

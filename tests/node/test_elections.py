@@ -15,6 +15,7 @@ import pytest
 from deskraft.node.errors import FailStopError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
+from deskraft.node.raft.election import COURTESY_SECONDS
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
 from scripts.tools.members.stepped_cluster import STEP_SECONDS
 
@@ -141,6 +142,36 @@ def test_a_vote_leaves_only_when_it_is_durable() -> None:
     assert core.take_effects(), "the vote is ready to go"
     (frame,) = core.take_frames()
     assert msgpack.unpackb(frame[0])[-1] == ["v", term, "n1"]
+
+
+def test_a_voter_that_already_knows_the_term_still_votes_in_it() -> None:
+    table = Table()
+    term = campaign(table, "n1")
+    (request,) = table.take(m.RequestVote, "n1", "n2")
+    table.deliver(("n3", "n2", m.TermNotice(term)))
+    assert table.core("n2").guard.term == term
+    table.deliver(request)
+    assert [message for _, _, message in table.take(m.Vote, "n2", "n1")] == [m.Vote(term)]
+
+
+def test_granting_a_vote_postpones_the_voters_own_campaign() -> None:
+    """The voter's election timer has expired, but the candidate gets time to win."""
+    table = Table()
+    voter = table.nodes["n2"]
+
+    def asks_for_pre_votes(within_seconds: float) -> bool:
+        for _ in range(int(within_seconds / STEP_SECONDS)):
+            table.now += STEP_SECONDS
+            voter.turn()
+            if table.take(m.PreVote, "n2"):
+                return True
+        return False
+
+    for term in range(1, 6):  # the timers are random
+        assert asks_for_pre_votes(1.0)
+        table.deliver(("n1", "n2", m.RequestVote(term, 1, 0)))
+        assert table.take(m.Vote, "n2", "n1")
+        assert not asks_for_pre_votes(COURTESY_SECONDS[0] - STEP_SECONDS)
 
 
 def _votes_counted_plainly(core: Core) -> None:

@@ -162,3 +162,13 @@ async def test_rare_probes_do_not_keep_a_follower_ready_without_its_leader(trio:
     assert not member._reads_work(now + 1.1)
     member._read_works_at = now - 5.1
     assert not member._reads_work(now)
+
+
+def test_an_idle_follower_does_not_run_the_consensus_library(monkeypatch: pytest.MonkeyPatch) -> None:
+    table = Table()
+    follower = table.followers(table.bootstrapped())[0]
+    table.run(0.2)
+    ticks: list[float] = []
+    monkeypatch.setattr(table.core(follower).guard.engine, "doTick", ticks.append)
+    table.run(0.5)
+    assert not ticks

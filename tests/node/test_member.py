@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from deskraft.node import pipeline as pipeline_module
+from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.config.cluster_file import Bootstrap, Config, NodeAddress
 from deskraft.node.config.keyring import Keyring
@@ -31,6 +32,7 @@ from deskraft.node.storage.disk import Disk
 from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND, register
 from scripts.tools.ports import free_ports
@@ -607,6 +609,37 @@ async def test_a_member_whose_disk_hangs_refuses_and_ends(
     await trio.stop(leader.node_id)
     assert loop.time() - began < 4.0
     answers.set()
+
+
+async def test_a_waiting_read_is_refused_when_the_member_stops(trio: Trio) -> None:
+    await trio.start("n1")
+    read = asyncio.create_task(trio.members["n1"].read_index(10 * BOUND_SECONDS))
+    await asyncio.sleep(0)
+    assert not read.done()
+    await trio.stop()
+    with pytest.raises(UnavailableError, match="this node has stopped"):
+        await asyncio.wait_for(read, 3.0)
+
+
+async def test_the_archive_is_indexed_in_the_background_while_the_member_runs(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """`test_archive_upkeep.py` covers what the task does."""
+    running: list[State] = []
+
+    async def keep_up(_archive: ArchiveReader, state: Callable[[], State], _now_ms: object) -> None:
+        running.append(state())
+        try:
+            await asyncio.Event().wait()
+        finally:
+            running.clear()
+
+    monkeypatch.setattr(ArchiveReader, "keep_up", keep_up)
+    await trio.start("n1")
+    await asyncio.sleep(0)
+    assert running == [trio.members["n1"].state]
+    await trio.stop()
+    assert not running
 
 
 async def test_a_task_of_the_member_that_dies_ends_it(trio: Trio) -> None:

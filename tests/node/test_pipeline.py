@@ -157,6 +157,17 @@ def test_effects_leave_in_order_behind_their_frames() -> None:
     assert [message.next_index for _, message in bench.sent if isinstance(message, m.AppendAnswer)] == [6]
 
 
+def test_nothing_is_acknowledged_after_a_fail_stop() -> None:
+    """Not even when a write that began earlier completes."""
+    bench = Bench()
+    bench.sync()
+    bench.append(2, 5, commit_index=1)
+    bench.sent.clear()
+    bench.pipeline.fail(FailStopError("enough"))
+    bench.sync()
+    assert bench.sent == []
+
+
 def test_a_heartbeat_waits_for_the_next_tick() -> None:
     """It says who leads and what the clocks show. A turn for each would double the work of a cluster at rest; one with an old term is answered."""
     bench = Bench()

@@ -6,6 +6,8 @@ import re
 
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.config.derived_secrets import INVITATION, RESET, DerivedSecrets, hash_of
+from deskraft.node.delivery.mail.accounts import personal_invitation
+from deskraft.node.delivery.mail.mime import plain_of
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.accounts.factors.model import AddFactor, Factor
 from deskraft.statemachine.accounts.password_recovery.model import AskReset
@@ -73,6 +75,15 @@ async def test_an_imported_person_gets_one_mail_with_their_login_and_link() -> N
         assert f"{PAGE}/#/join?invitation={code}" in mail.body("plain")
         assert await post.do(AcceptInvitation(hash_of(code), "hash")) == []
         assert post.world.state.notifications.settings["u1"].confirmed
+
+
+def test_a_personal_invitation_explains_the_command_only_without_a_page() -> None:
+    with_page, without_page = (
+        plain_of(personal_invitation("en", "c0de", 60, "demo", page_url, login="ada"))
+        for page_url in (PAGE, "")
+    )
+    assert "deskraft " in without_page and "#/join" not in without_page
+    assert "deskraft " not in with_page and f"{PAGE}/#/join?invitation=c0de" in with_page
 
 
 async def test_who_asks_can_say_that_it_was_somebody_else() -> None:

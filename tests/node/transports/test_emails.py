@@ -371,6 +371,14 @@ def test_headers_of_a_notification() -> None:
     ]  # fmt: skip
 
 
+@pytest.mark.parametrize(("length", "is_plain"), [(66, True), (67, False)])
+def test_an_ascii_subject_is_encoded_only_when_its_line_is_too_long(length: int, is_plain: bool) -> None:
+    email = replace(email_about(SeatBooked(BOOKING, 5), "en"), subject="x" * length)
+    data = mail_of(email, SENDER, TO, "70.1.5", BOOKED_MS)
+    assert (f"\r\nSubject: {email.subject}\r\n".encode() in data) == is_plain
+    assert mailed(email).message["Subject"] == email.subject
+
+
 def test_what_calendars_get() -> None:
     request = mailed(email_about(SeatBooked(BOOKING, 5), "ru"), BOOKING).event
     assert (request["METHOD"], request["STATUS"]) == ("REQUEST", "CONFIRMED")

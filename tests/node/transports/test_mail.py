@@ -279,6 +279,15 @@ async def test_a_booked_moved_or_cancelled_series_is_one_mail(post: Post) -> Non
     assert (list(calendar.entries), calendar.appointments) == (["s1@demo.deskraft"], [])
 
 
+async def test_a_cancelled_series_gives_the_reason_and_no_single_booking_id(post: Post) -> None:
+    await upgrade(post)
+    await post.listens("ann")
+    assert plan(post.world).ok and give_up(post.world).ok
+    (mail,) = await post.carry()
+    assert "moving away" in mail.body("plain")
+    assert "Booking ID" not in mail.body("plain")
+
+
 async def test_a_late_mail_about_a_moved_series_lists_the_rest(post: Post) -> None:
     await upgrade(post)
     await post.listens("ann")
