@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ast
+
 from scripts.tools.nightly import mutants, mutations, run
 
 
@@ -24,6 +26,12 @@ def test_no_other_helper_reads_the_seed() -> None:
     helpers = (file for file in files if not file.name.startswith("test_"))
     reading = {file.name for file in helpers if "seed_of_run(" in file.read_text(encoding="utf-8")}
     assert reading == {"seeds.py", "arena.py"}
+
+
+def test_type_annotations_are_not_mutated() -> None:
+    source = "x: int | None = a | b\ndef inner(y: int | None) -> int | None: ..."
+    places = mutations._places(ast.parse(source).body)
+    assert [ast.unparse(node) for node, _ in places] == ["a | b"]
 
 
 def test_equivalent_mutants_exist_and_say_why() -> None:

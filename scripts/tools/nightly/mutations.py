@@ -80,7 +80,7 @@ def _quiet(node: ast.AST) -> bool:
 
 
 def _places(body: list[ast.stmt]) -> Iterator[tuple[ast.AST, str]]:
-    """What can be changed, in the order of the source, and its description."""
+    """What can be changed, in the order of the source, and its description. Type annotations are left out."""
     waiting: list[ast.AST] = list(reversed(body))
     while waiting:
         node = waiting.pop()
@@ -105,7 +105,8 @@ def _places(body: list[ast.stmt]) -> Iterator[tuple[ast.AST, str]]:
                 yield node, f"{ast.unparse(node)[:70]!r} is gone"
             case ast.Break():
                 yield node, "break becomes continue"
-        waiting += reversed(list(ast.iter_child_nodes(node)))
+        annotations = getattr(node, "annotation", None), getattr(node, "returns", None)
+        waiting += reversed([child for child in ast.iter_child_nodes(node) if child not in annotations])
 
 
 def _change(node: ast.AST) -> ast.AST:
