@@ -1,11 +1,13 @@
 """Every command charges for the work that it does, and every member charges the same."""
 
 import pytest
+from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.user_limits.model import OwnLimits, OwnPolicy
 from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.bookings.store import BookingStore
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.series.model import GiveUpDays
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
@@ -18,6 +20,8 @@ from scripts.tools.benchmarks.worst import accounts, charges
 from scripts.tools.benchmarks.worst.office import GENEROUS, REGULAR, SPACE, Office, cell
 from scripts.tools.benchmarks.worst.registry import ENTRIES
 from scripts.tools.benchmarks.worst.sizes import Size
+from scripts.tools.model.builders import HOUR
+from tests.statemachine.test_decision import Office as OfficeOfVersion3
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -119,3 +123,19 @@ def test_charges_depend_neither_on_caches_nor_on_reads_nor_on_a_restore():
         applied, *others = (member.apply(member.index + 1, payload) for member in members)
         assert applied.results[0][3].ok
         assert all(other == applied for other in others)
+
+
+def test_version_3_charges_the_same_work_for_paying_with_a_day_pass():
+    """As release 0.3.0 does: the work decides who gets `busy` when its logs are replayed."""
+    office = OfficeOfVersion3(passes_required=True)
+    grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
+    assert office.do(AdjustPasses((grant,)), session="s-root").ok
+    office.booked()
+    assert office.applied.work == 93
+
+
+def test_version_3_charges_the_same_work_for_a_week_that_spans_eight_utc_days():
+    office = OfficeOfVersion3(weekly_minutes=600)
+    week = tuple(edge - 3 * HOUR for edge in office.grid().week)
+    office.booked(grid=replace(office.grid(), week=week))
+    assert office.applied.work == 46

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
@@ -163,3 +164,15 @@ def test_a_bill_that_is_short_of_passes_stops_no_node(monkeypatch):
     monkeypatch.setattr(charging, "settle", lambda *_: Shortfall("day", 1, 0))
     assert office.cancel("b1").ok
     assert office.state.passes.payments["b1"] == paid
+
+
+def test_a_first_bill_that_is_short_of_passes_stops_no_node(monkeypatch):
+    office = Office(passes_required=True)
+    assert office.do(RaiseVersion(4)).ok
+    grant = Adjustment("grant", AccountKey("ann", "", "day"), Lot(1))
+    assert office.do(AdjustPasses((grant,)), session="s-root").ok
+    tomorrow = office.booked("b1").start_cell + CELLS_PER_DAY
+    assert office.book("b2", start=tomorrow).code == "no-pass"
+    monkeypatch.setattr(decision, "payer_for", lambda *_, **__: None)  # a defect skips the check
+    assert office.book("b2", start=tomorrow).ok
+    assert list(office.state.passes.payments) == ["b1"]

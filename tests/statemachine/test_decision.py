@@ -20,7 +20,7 @@ from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_CELL, MAX_DECLINED_SEATS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
     Outage,
@@ -90,6 +90,17 @@ def test_the_used_part_of_a_cancelled_booking_counts(minutes: int, left: int) ->
     assert_valid(office)
     outcome = office.book("b2", start=TEN + 5 * HOUR, slots=4)
     assert (240 if outcome.ok else outcome.result.left) == left
+
+
+def test_a_moved_booking_counts_only_at_its_new_place() -> None:
+    office = Office(daily_minutes=120)
+    office.booked("b1")
+    office.booked("b2", start=TEN + CELLS_PER_DAY)
+    office.booked("b3", start=TEN + 5 * HOUR)
+    for start in (TEN, TEN + CELLS_PER_DAY):
+        outcome = office.move(start, 2, "A2")
+        assert (outcome.code, outcome.result.left) == ("too-much-that-day", 60)
+        assert office.move(start, 1, "A2").ok
 
 
 def test_used_time_counts_after_it_was_archived() -> None:
@@ -168,6 +179,14 @@ def test_notice_and_horizon_bind_only_what_is_gained(limits: dict[str, int], day
     assert office.move(ten + 2 * HOUR, 4).ok
     assert office.move(ten + 3 * HOUR, 4).code == code
     assert office.move(ten + 2 * HOUR, 4, "A2").ok
+
+
+@pytest.mark.parametrize(("offset_ms", "code"), [(-1, "ok"), (0, "booking-begun")])
+def test_a_booking_can_be_postponed_until_the_instant_it_starts(offset_ms: int, code: str) -> None:
+    office = Office()
+    office.booked()
+    office.now_ms = TEN * CELL_MS + offset_ms
+    assert office.move(TEN + 2 * HOUR, 1).code == code
 
 
 @pytest.mark.parametrize("details", [{"retired": True}, {"outages": (Outage(TEN, TEN + 9 * HOUR, ""),)}, {}])

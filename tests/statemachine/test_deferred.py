@@ -294,6 +294,16 @@ def test_a_change_that_began_under_version_3_has_no_gap_after_the_upgrade():
     assert {booking.status for booking in office.state.bookings.by_id.values()} == {"cancelled"}
 
 
+def test_a_change_under_version_3_spares_a_booking_made_after_it():
+    with limited(TINY_BUDGET):
+        office = closed_office(3)
+        office.ok(office.want("new", "A1", 5), "bob")
+        assert office.state.pending_changes.by_revision
+        drain(office)
+    statuses = {booking.id: booking.status for booking in office.state.bookings.by_id.values()}
+    assert (statuses["A1-5"], statuses["new"]) == ("cancelled", "confirmed")
+
+
 def test_a_change_whose_timer_an_operator_skipped_holds_up_nothing():
     with limited(TINY_BUDGET):
         office = closed_office()

@@ -254,3 +254,12 @@ def test_a_restored_state_keeps_each_record_once() -> None:
     assert isinstance(second.result, Booking)
     assert second.result.status == "confirmed"
     assert state.checksum() == world.state.checksum()
+
+
+def test_items_leave_in_their_order_across_pages(small: None) -> None:
+    pages = Pages[int]()
+    pages.extend(range(8))
+    for item in range(8):
+        assert pages.first() == item
+        pages.drop_first()
+    assert pages.first() is None

@@ -37,7 +37,8 @@ def emails(world: World) -> set[tuple[str, str, int]]:
     return {(event.user_id or "guest", event.notice, event.dates) for event in due}
 
 
-def test_each_step_of_a_series_is_one_invitation_for_each_attendee() -> None:
+def weekly_meeting() -> World:
+    """Ann's series of four dates, to which Vera has been invited."""
     world = World()
     for version in range(2, VERSION + 1):
         assert world.do(RaiseVersion(version)).ok
@@ -54,6 +55,11 @@ def test_each_step_of_a_series_is_one_invitation_for_each_attendee() -> None:
     )
     send(world, BookSeries("s1", "FREQ=WEEKLY;COUNT=4", True, dates, "", Invitations((VERA,)), "Budget"))
     assert emails(world) == {("guest", "invited", 0b1111)}
+    return world
+
+
+def test_each_step_of_a_series_is_one_invitation_for_each_attendee() -> None:
+    world = weekly_meeting()
     send(world, ChangeSeries("s1", "", "Plans", Invitations((VERA, BOB))))
     assert emails(world) == {("guest", "updated", 0b1111), ("bob", "invited", 0b1111)}
     assert shift(world, "A2").ok
@@ -68,3 +74,15 @@ def test_each_step_of_a_series_is_one_invitation_for_each_attendee() -> None:
     assert [type(event) for _, event in world.applied.events] == [AttendeeReminded]
     assert give_up(world).ok
     assert emails(world) == {("bob", "cancelled", 0b0111)}
+
+
+def test_a_new_title_alone_updates_the_attendees() -> None:
+    world = weekly_meeting()
+    send(world, ChangeSeries("s1", "", "Plans", None))
+    assert emails(world) == {("guest", "updated", 0b1111)}
+
+
+def test_a_new_attendee_alone_updates_the_others() -> None:
+    world = weekly_meeting()
+    send(world, ChangeSeries("s1", "", None, Invitations((VERA, BOB))))
+    assert emails(world) == {("guest", "updated", 0b1111), ("bob", "invited", 0b1111)}

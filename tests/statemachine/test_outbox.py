@@ -184,6 +184,19 @@ def test_what_falls_out_of_the_feed_is_counted_and_the_cursor_goes_on(
     assert prompt.missed == 0
 
 
+def test_the_last_delivered_event_is_not_counted_as_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """One entry pushes it out of the feed together with the event after it."""
+    for module in (feed_module, sinks):
+        monkeypatch.setattr(module, "FEED_EVENTS_KEPT", 10)
+    world = with_hook()
+    (delivered,) = booked(world, 1)
+    assert world.do(settle(sink_of(world), delivered, delivered=1), scope="outbox:").ok
+    missed, *_ = booked(world, 9)
+    later = (world.booking(f"late-{seat}", seat, FREE_CELL + 5 * HOUR) for seat in ("A1", "A2"))
+    world.batch(*(world.envelope(booking, session="s-ann") for booking in later))
+    assert (sink_of(world).missed, sink_of(world).cursor) == (1, missed)
+
+
 def test_tables_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     """A full table of held events refuses, dead letters push out the oldest and count it, sinks are few."""
     monkeypatch.setattr(sinks, "MAX_HELD_EVENTS", 2)

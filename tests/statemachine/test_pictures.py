@@ -98,6 +98,12 @@ def test_a_seat_stands_turned_on_its_floor() -> None:
         assert world.seat(**wrong).code == "malformed"
 
 
+def test_a_seat_may_stand_in_the_corner_of_the_plan() -> None:
+    world = upgraded()
+    assert world.seat(x=0, y=0).ok
+    assert world.seat(x=-1).code == "malformed"
+
+
 def with_parts(*chunks: bytes) -> Premises:
     world = upgraded()
     assert world.do(RaiseVersion(3)).ok
@@ -131,6 +137,13 @@ def test_abandoned_uploads_are_bounded_and_expire() -> None:
     world.now_ms += UNUSED_PICTURE_PART_MS
     assert world.do(AddPicturePart(b"new"), session="s-root").ok
     assert [part.content for part in world.state.spaces.picture_parts.values()] == [chunks[2], b"new"]
+
+
+def test_a_picture_may_be_exactly_as_large_as_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pictures, "MAX_LARGE_PICTURE_BYTES", 6)
+    world, parts = with_parts(b"123456", b"7"), (part_id(b"123456"), part_id(b"7"))
+    assert put(world, content=b"", parts=parts).code == "malformed"
+    assert put(world, content=b"", parts=parts[:1]).ok
 
 
 def test_the_total_size_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:

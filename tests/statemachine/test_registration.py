@@ -188,6 +188,13 @@ def test_who_reads_mail_at_the_domain_gets_an_invitation() -> None:
     assert register(world, "dora", "a3").code == "invitation-ended"
 
 
+def test_an_invited_user_has_no_reminders_until_they_ask_for_them() -> None:
+    world = a_world("domain", "example.org")
+    assert request(world, "carl@example.org").ok
+    assert register(world, "carl", "a1").ok
+    assert world.state.notifications.settings["carl"].remind_minutes == 0
+
+
 def test_a_stranger_who_asks_learns_nothing() -> None:
     """Whatever is in the way: the same answer, and one event, so that neither an answer nor the feed tells."""
     world = a_world("open", by_mail=True)

@@ -105,6 +105,12 @@ def test_fields_that_cannot_be(fields: tuple[SeatField, ...]) -> None:
     assert described().revise(seat_fields=fields).code == "malformed"
 
 
+def test_one_letter_is_enough_for_an_option() -> None:
+    world = described(SeatField("size", "Size", "choice", options=("S", "L")))
+    assert world.seat(values=has(size="L")).ok
+    assert world.revise(seat_fields=(SeatField("size", "Size", "choice", options=("",)),)).code == "malformed"
+
+
 def test_they_come_with_the_second_version() -> None:
     world = Premises()
     assert world.revise(seat_fields=FIELDS).ok, "it is written as the first version has it: without them"

@@ -14,6 +14,7 @@ from deskraft.statemachine.booking.bookings.model import (
     CancelBooking,
 )
 from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
@@ -366,3 +367,11 @@ def test_another_space_goes_on_undisturbed() -> None:
     assert world.revise(retired=True).ok
     booking = world.book("b1", "L1", space="loft", grid=world.grid(space="loft")).result
     assert isinstance(booking, Booking)
+
+
+def test_a_space_that_moves_to_a_new_time_zone_records_its_offsets(world: Premises) -> None:
+    for version in (2, 3, 4):
+        assert world.do(RaiseVersion(version)).ok
+    utc, tokyo = ((0, 0),), ((0, 9 * HOUR),)
+    assert world.revise(timezone="Asia/Tokyo", offsets=(utc, tokyo)).ok
+    assert [data.offsets for data in world.state.zone_data["Asia/Tokyo"]] == [tokyo]

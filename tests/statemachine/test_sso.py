@@ -26,6 +26,7 @@ from deskraft.statemachine.accounts.users.model import EraseAccount, ResetPasswo
 from deskraft.statemachine.accounts.users.rules import is_active_administrator
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.protocol import Command
+from deskraft.statemachine.state import SnapshotError, restore
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.derived import differences
@@ -98,3 +99,15 @@ def test_a_provider_that_was_removed_is_not_seeded_again() -> None:
     ):
         assert world.do(command, session="s-root").ok
     assert not world.state.sso.providers
+
+
+def test_a_snapshot_with_a_provider_record_of_no_session_is_refused() -> None:
+    world = World()
+    claims = sso.Claims("a", CORP.issuer, "carl", "1", "carl", "carl", "carl@example.org", ("staff",))
+    assert world.do(RaiseVersion(2)).ok
+    assert world.do(SeedProviders((CORP,))).ok
+    assert world.do(sso.ProviderLogIn("flow", claims, "carl", "s-carl", 10**7)).ok
+    (origin,) = world.state.sso.sessions.values()
+    world.state.sso.add_session(replace(origin, session_id="gone"))
+    with pytest.raises(SnapshotError, match="provider record for an unknown session"):
+        restore(world.state.freeze().chunks())
