@@ -44,7 +44,7 @@ from deskraft.node.raft.effects import (
 from deskraft.node.raft.election import CAMPAIGN_SECONDS, Elections
 from deskraft.node.raft.engine import Peer
 from deskraft.node.raft.erased_entries import SETTLED_MS, wants_entry
-from deskraft.node.raft.guards import FOLLOWER_COMMIT_VERSION, Guard
+from deskraft.node.raft.guards import FOLLOWER_COMMIT_VERSION, Guard, ProtocolError
 from deskraft.node.raft.log import Entry as LogEntry
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.raft.membership import (
@@ -540,6 +540,8 @@ class Core:
         )
 
     def _on_forward(self, peer_id: str, message: m.Forward) -> None:
+        if len(message.request_ids) != len(message.envelopes):
+            raise ProtocolError(f"{peer_id} forwarded commands without ids")
         for refused in self._submit_from(peer_id, message.request_ids, message.envelopes):
             self._send(peer_id, refused)
 
@@ -568,8 +570,7 @@ class Core:
     def _growing(self, request_ids: list[int], envelopes: list[bytes]) -> set[int]:
         """The commands that would grow the state. A retry of an applied command still gets its cached outcome."""
         growing = set()
-        # The queue refuses a list that is too short.
-        for request_id, data in zip(request_ids, envelopes, strict=False):
+        for request_id, data in zip(request_ids, envelopes, strict=True):
             try:
                 envelope = decode_envelope(data)
             except ValueError:

@@ -8,12 +8,13 @@ import pytest
 
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.disk_reserves import WORD_SECONDS, Reserves
+from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage import disk_space as room_module
 from deskraft.node.storage.disk_space import LAST_SEGMENTS, DiskSpace, Measured
 from deskraft.node.storage.snapshot_files import snapshot_name
 from deskraft.statemachine.booking.bookings.model import CancelBooking
-from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
+from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, envelope, real_clock_afterwards, register
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
 
 __all__ = ["real_clock_afterwards"]
@@ -120,6 +121,14 @@ def test_what_grows_is_refused_on_every_member_and_the_rest_goes_on() -> None:
         desks.nodes[node_id].execute(50 + number, register(f"u{number}"), key=f"k{number}")
     desks.run(0.5)
     assert all(node.answers[50 + number].ok for number, node in enumerate(desks.nodes.values()))
+
+
+def test_forwarded_commands_without_ids_break_the_link_and_not_the_leader() -> None:
+    desks = Desks()
+    desks.fill(*desks.others)
+    forward = m.Forward([7], [envelope(7, register("ann")), envelope(8, register("bob"))])
+    with pytest.raises(ProtocolError, match="without ids"):
+        desks.core(desks.first).receive(desks.others[0], forward)
 
 
 def test_what_may_be_in_a_log_is_not_refused_for_want_of_room() -> None:

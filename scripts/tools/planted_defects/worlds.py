@@ -380,12 +380,12 @@ def request_ids_restart(node: SimNode) -> None:
     execute = core.execute
     numbers = itertools.count(1)
 
-    def renumbered(request_id: int, envelope: bytes, timeout_seconds: float) -> bool:
+    def renumbered(request_id: int, envelope: bytes, timeout_seconds: float, account: str = "") -> bool:
         number = next(numbers)
         node.results[number] = node.results.pop(request_id)
         decoded = decode_envelope(msgspec.Raw(envelope))
         again = encode_envelope(msgspec.structs.replace(decoded, request_id=number))
-        return execute(number, again, timeout_seconds)
+        return execute(number, again, timeout_seconds, account)
 
     core.execute = renumbered  # type: ignore[method-assign]  # the defect
 
