@@ -21,7 +21,11 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # This also installs the programs that the tests drive.
+      # Without these, the operator's drill and some other tests are skipped.
+      - run: >
+          apt-get update && apt-get install --yes --no-install-recommends
+          bubblewrap buildah debootstrap firefox-esr iproute2 minisign nftables rsyslog-gnutls systemd-container
+      # This also installs the other programs that the tests drive.
       - run: ./scripts/test
       - run: ./scripts/nightly --hours 3
       - uses: actions/upload-artifact@v4
