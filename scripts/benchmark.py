@@ -29,6 +29,7 @@ CASES = (
 WORST_SIZES = ("usual", "tenfold", "limits")
 PAIRED_CASES = HTTP_CASES[:-1]
 PEER_CASES = ("availability", "history", "book", "mix")
+RECORDED_CASES = (*PEER_CASES, "office", "heavy", "rush")  # those of docs/operating/performance.md
 DEFAULT_CASES = (*PEER_CASES, "office", "failover", "growth", "worst")
 BESIDE_PAIRED = (*OFFICE_CASES, "failover", *HISTORY_CASES, "worst")
 STORES = ("postgres", "etcd", "rqlite")
@@ -230,8 +231,8 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         parser.error(f"a paired run has these cases: {', '.join((*PAIRED_CASES, *BESIDE_PAIRED))}")
     if chosen.paired and chosen.seconds > (most := MAX_SECONDS // (2 * others + 2)):
         parser.error(f"--seconds: at most {most} with so many systems")
-    if chosen.case == ["worst"] and chosen.record:
-        parser.error("the case worst is not recorded")
+    if chosen.record and not (set(RECORDED_CASES) <= set(chosen.case) and set(STORES) & set(chosen.peers)):
+        parser.error(f"--record replaces all figures: it needs --peers and --case {','.join(RECORDED_CASES)}")
     if "worst" not in chosen.case and (chosen.only or chosen.sizes != list(WORST_SIZES)):
         parser.error("--only and --sizes are for --case worst")
     if chosen.draw:

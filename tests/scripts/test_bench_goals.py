@@ -25,6 +25,12 @@ def test_the_page_and_the_chart_are_drawn_from_the_results() -> None:
         assert path.read_text(encoding="utf-8") == text, "run ./scripts/bench --draw"
 
 
+def test_a_part_of_the_page_cannot_be_recorded_alone(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        benchmark.parse(["--case", "office", "--peers", "etcd", "--record"])
+    assert "--record replaces all figures" in capsys.readouterr().err
+
+
 def test_every_goal_has_a_case() -> None:
     assert set(benchmark.GOAL_CASES) <= set(map(table.case_of, table.GOALS)) <= set(benchmark.CASES)
 
@@ -52,6 +58,7 @@ def test_a_run_replaces_the_one_that_it_supersedes(tmp_path: Path) -> None:
         "| newer | 1,000 | 6,000 | 6,000 |",
         "| `rush` | slowest answer, ms | 6,000 |",
         "| Deskraft newer | **6,000** / 20 / 4.0 |",
+        "| Deskraft newer, × the best peer | 3.00 |",
     ):
         assert row in page
     assert "older" not in (tmp_path / recorded.RESULTS).read_text(encoding="utf-8")

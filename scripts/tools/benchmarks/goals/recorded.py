@@ -1,4 +1,4 @@
-"""Kept results, one line for each run, and the tables and the chart that are drawn from them alone."""
+"""The recorded run, and the tables and the chart that are drawn from it alone."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from statistics import median
 
 import msgspec
 
-from scripts.benchmark import OFFICE_CASES, STORES
+from scripts.benchmark import RECORDED_CASES, STORES
 from scripts.tools.benchmarks import paired
 from scripts.tools.benchmarks.goals.table import GOALS, OFFICE_CALLS, OFFICE_SEATS, case_of, shown
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
@@ -20,14 +20,14 @@ from scripts.tools.benchmarks.processes import ROOT
 from scripts.tools.benchmarks.report import Machine, Report
 
 DOCS = ROOT / "docs"
-RESULTS, CHART, PAGE = "results/performance.jsonl", "results/performance.svg", "operating/performance.md"
+RESULTS, CHART, PAGE = "results/performance.json", "results/performance.svg", "operating/performance.md"
 CASES = ("book", "availability", "history", "mix")
-NOTHING = "Not measured yet."
+NOTHING = "Not measured."
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
 class Run(msgspec.Struct):
-    """One line of the results."""
+    """The results file. Figures of different runs cannot be compared, so it holds one."""
 
     date: str
     commit: str
@@ -47,35 +47,11 @@ def commit() -> str:
     return git("rev-parse", "--short", "HEAD") + ("+" if changed else "")
 
 
-def _stored(docs: Path) -> list[Run]:
-    """Newest first."""
-    path = docs / RESULTS
-    return msgspec.json.Decoder(Run).decode_lines(path.read_bytes())[::-1] if path.exists() else []
-
-
-def _with_peers(runs: list[Run]) -> Run | None:
-    return next((run for run in runs if any(each.system in STORES for each in run.series)), None)
-
-
-def current(runs: list[Run]) -> list[Run]:
-    """Of runs, newest first, what is behind the page: the newest figures of each case, and the newest rounds with peers."""
-    known: set[str] = set()
-    kept = []
-    for run in runs:
-        figures = {key: value for key, value in run.figures.items() if case_of(key) not in known}
-        if figures or run is _with_peers(runs):
-            series = run.series if run is _with_peers(runs) else []
-            kept.append(msgspec.structs.replace(run, figures=figures, series=series))
-        known |= set(map(case_of, run.figures))
-    return kept
-
-
 def record(report: Report, of_commit: str, arguments: str, docs: Path = DOCS) -> None:
-    """Store a run in place of those that it supersedes, and draw."""
+    """Store a run in place of the last one, and draw."""
     today = datetime.now(UTC).date().isoformat()
     run = Run(today, of_commit, arguments, report.machine, report.figures, report.series)
-    runs = current([run, *_stored(docs)])
-    (docs / RESULTS).write_bytes(msgspec.json.Encoder().encode_lines(runs[::-1]))
+    (docs / RESULTS).write_bytes(msgspec.json.encode(run) + b"\n")
     draw(docs)
 
 
@@ -87,19 +63,17 @@ def draw(docs: Path = DOCS) -> None:
 
 def drawn(docs: Path = DOCS) -> dict[Path, str]:
     """What the page and the chart have to hold."""
-    runs = _stored(docs)
-    newest = _with_peers(runs)
+    run = msgspec.json.decode((docs / RESULTS).read_bytes(), type=Run)
     picture = f"![Requests a second of each system; the table has the figures](../{CHART})"
     blocks = {
-        "office": _office(runs),
-        "demanding": _figures(runs, set(OFFICE_CASES) - {"office"}),
-        "figures": _figures(runs, set(map(case_of, GOALS)) - {*OFFICE_CASES, *CASES}),
-        "peers": f"{picture}\n\n{_side_by_side(newest)}" if newest else NOTHING,
-        "runs": _runs(runs),
+        "run": _method(run),
+        "office": _office(run),
+        "demanding": _figures(run, set(RECORDED_CASES) - {"office", *CASES}),
+        "peers": f"{picture}\n\n{_side_by_side(run)}",
     }
     page = (docs / PAGE).read_text(encoding="utf-8")
     page = _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]}\n{found[3]}", page)
-    return {docs / PAGE: page} | ({docs / CHART: _chart(newest)} if newest else {})
+    return {docs / PAGE: page, docs / CHART: _chart(run)}
 
 
 def _table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -113,21 +87,16 @@ def _name(system: str, run: Run) -> str:
     return f"Deskraft {run.commit if system == OURS else system}"
 
 
-def _figures(runs: list[Run], cases: set[str]) -> str:
-    newest = {key: value for run in runs[::-1] for key, value in run.figures.items()}
+def _figures(run: Run, cases: set[str]) -> str:
     rows = [
-        (f"`{case_of(key)}`", goal.title, shown(newest[key]))
+        (f"`{case_of(key)}`", goal.title, shown(run.figures[key]), goal.wanted)
         for key, goal in GOALS.items()
-        if key in newest and case_of(key) in cases
+        if key in run.figures and case_of(key) in cases
     ]
-    return _table(("Case", "Figure", "Measured"), rows)
+    return _table(("Case", "Figure", "Measured", "Target"), rows)
 
 
-def _office(runs: list[Run]) -> str:
-    """Of one run, because figures of different runs cannot be compared."""
-    run = next((each for each in runs if "office.growth" in each.figures), None)
-    if run is None:
-        return NOTHING
+def _office(run: Run) -> str:
     commits = [run.commit, *re.findall(r"--against (\S+)", run.arguments)]
     rows = [
         (
@@ -153,18 +122,17 @@ def _side_by_side(run: Run) -> str:
             cpu = median(paired.ratios(series.cpu_ms, by_name[CONSTANT, case].cpu_ms))
             row.append(f"**{median(series.per_second):,.0f}** / {median(series.p99_ms):.0f} / {cpu:.1f}")
         rows.append(row)
+    leads = [run.figures.get(f"{case}.lead") for case in CASES]
+    rows.append([f"{_name(OURS, run)}, × the best peer", *(f"{lead:.2f}" if lead else "" for lead in leads)])
     return _table(("System", *(f"`{case}`" for case in CASES)), rows)
 
 
-def _runs(runs: list[Run]) -> str:
-    rows = [
-        (
-            f"`{run.arguments}`", run.date, run.commit, str(run.machine.cores), run.machine.python,
-            f"{run.machine.sync_p50_ms:.2f}", f"{run.machine.work_before_ms:.0f}, {run.machine.work_after_ms:.0f}",
-        )
-        for run in runs
-    ]  # fmt: skip
-    return _table(("Arguments", "Date", "Commit", "Cores", "Python", "Sync, ms", "Reference, ms"), rows)
+def _method(run: Run) -> str:
+    machine = run.machine
+    return (
+        f"All tables come from one run of commit {run.commit} on {run.date}, with {machine.cores} cores, Python {machine.python} "
+        f"and a disk that syncs in {machine.sync_p50_ms:.2f} ms: `./scripts/bench {run.arguments} --record`."
+    )
 
 
 def _chart(run: Run) -> str:

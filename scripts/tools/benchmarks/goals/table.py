@@ -1,4 +1,4 @@
-"""Every figure of docs/operating/performance.md, with its target if it has one. The keys are those of the kept results."""
+"""Every figure that the benchmark names, with its target if it has one. The keys are those of the recorded results."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ class Goal(NamedTuple):
         return (self.least is None or value >= self.least) and (self.most is None or value <= self.most)
 
 
-def _http(case: str) -> dict[str, Goal]:
+def _http(case: str, lead: float | None = None) -> dict[str, Goal]:
     return {
         f"{case}.rate": Goal("requests/s"),
         f"{case}.cpu": Goal("CPU, × the baseline's"),
-        f"{case}.lead": Goal("rate, × the best peer's"),
+        f"{case}.lead": Goal("rate, × the best peer's", least=lead),
     }
 
 
@@ -64,10 +64,10 @@ GOALS = {
     "scaling.peak": Goal("the same, each at its peak (100 or 300 connections)", least=1.5),
     "scaling.lowest": Goal("the peaks in the worst round"),
     "scaling.highest": Goal("the peaks in the best round"),
-    **_http("book"),
+    **_http("book", 1.5),
     "book.p99": Goal("p99, ms"),
-    **_http("availability"),
-    **_http("history"),
+    **_http("availability", 4),
+    **_http("history", 4),
     **_http("mix"),
     "failover.p50": Goal("median, s", most=0.15),
     "failover.max": Goal("slowest, s", most=0.5),
