@@ -19,6 +19,7 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -28,7 +29,7 @@ from aiosmtpd.controller import Controller
 PASSWORD = "seven-quiet-desks-by-the-window"
 WAIT_SECONDS = 90.0
 SPACE = {
-    "id": "hq", "name": "Office", "timezone": "Europe/Moscow", "opens": "08:00", "closes": "22:00", "slot_minutes": 60,
+    "id": "hq", "name": "Office", "opens": "08:00", "closes": "22:00", "slot_minutes": 60,
     "seats": ["A1", "A2", "A3", "A4"],
 }  # fmt: skip
 
@@ -122,6 +123,11 @@ def running(deskraft: Sequence[str], folder: Path) -> Iterator[Nodes]:
         yield nodes
 
 
+def _zone_at_noon() -> str:
+    """A time zone in which it is between 12:00 and 13:00, so that every recording sees an open space and a running slot."""
+    return f"Etc/GMT{datetime.now(UTC).hour - 12:+d}"  # the sign of these names is that of POSIX: west is positive
+
+
 def _reserve(stack: ExitStack) -> int:
     """A port that is bound without listening: the kernel gives it to nobody else, and a server may still bind it."""
     holder = stack.enter_context(socket.socket())
@@ -140,7 +146,7 @@ def _write_config(folder: Path, members: dict[str, dict[str, str]], mail_port: i
         "secret_file": str(folder / "secret"),
         "bootstrap": {
             "admin": {"login": "admin", "password_env": "DESKRAFT_ADMIN_PASSWORD"},
-            "spaces": [SPACE],
+            "spaces": [SPACE | {"timezone": _zone_at_noon()}],
         },
         "outbox": {"webhook_allow": ["127.0.0.1"]},
         "smtp": {"host": "127.0.0.1", "port": mail_port, "security": "none", "from": "desks@example.org"},
