@@ -159,7 +159,7 @@ def test_granting_a_vote_postpones_the_voters_own_campaign() -> None:
     table = Table()
     voter = table.nodes["n2"]
 
-    def asks_for_pre_votes(within_seconds: float) -> bool:
+    def requests_pre_votes(within_seconds: float) -> bool:
         for _ in range(int(within_seconds / STEP_SECONDS)):
             table.now += STEP_SECONDS
             voter.turn()
@@ -168,10 +168,10 @@ def test_granting_a_vote_postpones_the_voters_own_campaign() -> None:
         return False
 
     for term in range(1, 6):  # the timers are random
-        assert asks_for_pre_votes(1.0)
+        assert requests_pre_votes(1.0)
         table.deliver(("n1", "n2", m.RequestVote(term, 1, 0)))
         assert table.take(m.Vote, "n2", "n1")
-        assert not asks_for_pre_votes(COURTESY_SECONDS[0] - STEP_SECONDS)
+        assert not requests_pre_votes(COURTESY_SECONDS[0] - STEP_SECONDS)
 
 
 def _votes_counted_plainly(core: Core) -> None:
