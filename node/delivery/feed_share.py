@@ -17,6 +17,8 @@ from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSess
 from deskraft.statemachine.accounts.sso.model import ProviderLogIn
 from deskraft.statemachine.accounts.tokens.model import RevokeToken
 from deskraft.statemachine.accounts.users.model import EndSessions
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.rooms.model import BookRoom
 from deskraft.statemachine.delivery.sinks.eviction import account_of
 from deskraft.statemachine.dispatch import grows
 from deskraft.statemachine.limits import FEED_EVENTS_KEPT
@@ -49,8 +51,9 @@ class FeedShare:
         if user is None or user.role == "admin" or state.outcome_of(envelope.scope, envelope.key) is not None:
             return
         # Some events of a deputy's commands name only the owner, such as notices to attendees.
-        owners = state.accounts.represents.get(user.id, ())
-        usage = sum(used for account, used in self._usage.items() if account == user.id or account in owners)
+        usage = self._usage.get(user.id, 0.0)
+        if (owner_id := _owner(state, envelope.command)) in state.accounts.represents.get(user.id, ()):
+            usage += self._usage.get(owner_id, 0.0)
         if usage > (1 if grows(envelope.command) else RELEASE_FACTOR):
             raise OverloadedError(
                 "too many changes of this account are waiting to be delivered by email or webhook; try again "
@@ -73,6 +76,17 @@ def _usage(state: State, now_ms: int) -> dict[str, float]:
     )
     usage = {account: count * backlog / (len(sample) * share) for account, count in counts.items() if account}
     return {account: used for account, used in usage.items() if used > 1}
+
+
+def _owner(state: State, command: object) -> str:
+    """The id of the user for whom a command books, or whose booking or series it changes; "" if it names none."""
+    if isinstance(command, BookRoom):
+        command = command.request
+    elif isinstance(command, MoveBooking):
+        command = command.want
+    booking = state.bookings.by_id.get(getattr(command, "booking_id", ""))
+    series = state.bookings.series.get(getattr(command, "series_id", ""))
+    return str(getattr(booking or series or command, "user_id", ""))
 
 
 def _sender(state: State, envelope: Envelope) -> str:

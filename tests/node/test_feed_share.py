@@ -15,6 +15,9 @@ from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import CloseSession, OpenSession, RotateSession
 from deskraft.statemachine.booking.bookings.model import CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations, SetAttendees
+from deskraft.statemachine.booking.series.model import BookSeries, ChangeSeries
 from deskraft.statemachine.delivery.sinks.model import SetSink
 from deskraft.statemachine.protocol import Command, decode_envelope
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND
@@ -105,11 +108,31 @@ def test_a_deputy_is_refused_instead_of_the_owner() -> None:
     assert office.send(CHANGE, "ann")
 
 
-def test_events_that_name_only_the_owner_stop_the_deputy_too() -> None:
+@pytest.mark.parametrize("kind", ["booking", "room", "series", "move", "attendees", "series change"])
+def test_a_deputy_cannot_add_to_the_events_of_an_owner_over_her_share(kind: str) -> None:
+    office = LaggingOffice()
+    assert office.send(SetDeputies(("eve",)), "ann")
+    held, new = office.booking("held", "A3"), office.booking("new", "A4")
+    assert office.send(BookSeries("weekly", "FREQ=WEEKLY;COUNT=1", True, (held,)), "ann")
+    office.flood("ann")
+    command = {
+        "booking": BookFor("ann", "", "", new),
+        "room": BookRoom(BookFor("ann", "", "", new), Invitations(())),
+        "series": BookSeries("other", "FREQ=WEEKLY;COUNT=1", True, (new,), "ann"),
+        "move": MoveBooking("", office.booking("held", "A4")),
+        "attendees": SetAttendees("held", Invitations(())),
+        "series change": ChangeSeries("weekly", "", "Plans", None),
+    }[kind]
+    assert not office.send(command, "eve")
+
+
+def test_naming_a_deputy_and_flooding_does_not_lock_the_deputy_out() -> None:
+    """Nobody is asked before being named."""
     office = LaggingOffice()
     assert office.send(SetDeputies(("eve",)), "ann")
     office.flood("ann")
-    assert not office.send(CHANGE, "eve")
+    assert office.send(OpenSession("another", "eve", "hash-eve", "", MONTH_MS))
+    assert office.flood("eve", rounds=3) == 3
 
 
 def test_an_account_over_its_share_can_retry_cancel_and_log_out() -> None:
