@@ -17,8 +17,9 @@ from deskraft.node.backup.verify import examine_directory
 from deskraft.node.raft import messages as m
 from deskraft.node.storage import backup
 from deskraft.node.storage.backup_key import RecoveryKey
+from deskraft.statemachine import rules_fingerprint
 from deskraft.statemachine.rules_fingerprint import schemas
-from deskraft.statemachine.versions import SINCE
+from deskraft.statemachine.versions import SINCE, VERSION
 from scripts.tools.members.harness import real_clock_afterwards
 from scripts.tools.release import kept, making, peers, session
 
@@ -103,12 +104,25 @@ async def test_clients_of_then_are_served(release: Path, tmp_path: Path) -> None
         assert not await session.play(recorded, url)
 
 
-def test_what_stands_in_since_exists() -> None:
-    """A name that is mistyped there would gate nothing. And what says who the members are stays as it is: old programs read it at any time."""
-    newest = repr(schemas(max(SINCE.values(), default=1), **WIRE_TYPES))
-    for name, version in SINCE.items():
-        assert repr(schemas(version - 1, **WIRE_TYPES)) != newest, name
-        assert name.partition(".")[0] not in FOR_EVER
+def unknown_in_since(monkeypatch):
+    """The names in `SINCE` that no record, field, table or word of the schemas has."""
+    seen = {kind.__name__ for kind in array_structs(msgspec.Struct)}
+    with monkeypatch.context() as patch:
+        patch.setattr(rules_fingerprint, "_is_of", lambda _version, name: seen.add(name) or True)
+        schemas(VERSION, **WIRE_TYPES)
+    return sorted(SINCE.keys() - seen)
+
+
+def test_every_name_in_since_exists(monkeypatch):
+    """A mistyped name would gate nothing."""
+    assert unknown_in_since(monkeypatch) == []
+    monkeypatch.setitem(SINCE, "CancelBooking.revison", VERSION)
+    assert unknown_in_since(monkeypatch) == ["CancelBooking.revison"]
+
+
+def test_membership_records_never_change():
+    """Old programs read them at any time."""
+    assert not [name for name in SINCE if name.partition(".")[0] in FOR_EVER]
 
 
 def test_new_fields_stand_last_and_are_empty_by_default(monkeypatch: pytest.MonkeyPatch) -> None:
