@@ -39,6 +39,7 @@ from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, NO_POLICY, L
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 SHORT_VISIT_CELLS = 3  # a cancelled booking that ran no longer counts in minutes only, not as a booking
+WHOLE_DATE_VERSION = 4  # before it, a date's own opening hours cut it short for a start outside them
 
 Range = tuple[int, int]  # half-open, of cells
 Place = tuple[str, str, int, int]  # a booking's id, its space, and a range
@@ -132,13 +133,17 @@ class Change:
             if (until := seating.seated_until(self.tables, each, self.want.space_id, first, last))
         ]
 
+    def date(self) -> Range:
+        """The local date on which the place starts."""
+        return date_of(self.want.grid, self.start, self.tables.version >= WHOLE_DATE_VERSION)
+
     def quotas(self) -> Iterator[tuple[Code, int, Range]]:
         """The quotas that are set: the refusal, the limit in minutes, and the period in which the place starts."""
         policy, grid = self.policy, self.want.grid
         if self.user_id in NOBODY:  # guests have none
             return
         if policy.daily_minutes:
-            yield "too-much-that-day", policy.daily_minutes, date_of(grid, self.start)
+            yield "too-much-that-day", policy.daily_minutes, self.date()
         if policy.weekly_minutes:
             yield "too-much-that-week", policy.weekly_minutes, grid.week
         if policy.monthly_minutes:
@@ -284,7 +289,7 @@ def _too_many_that_day(change: Change) -> LimitViolation | None:
     limit, want, had = change.policy.daily_bookings, change.want, change.had
     if not limit:
         return None
-    first, last = date_of(want.grid, change.start)
+    first, last = change.date()
     if had is not None and first <= had.start_cell < last:
         return None
     places = change.other_places(first, last, used=True)
@@ -362,7 +367,7 @@ CHECKS: tuple[Callable[[Change], LimitViolation | None], ...] = (
 
 
 @lru_cache(maxsize=4096)  # many ask for the same times; the function is pure, so members cannot diverge
-def date_of(grid: DayGrid, cell: int) -> Range:
+def date_of(grid: DayGrid, cell: int, whole: bool) -> Range:
     """The local date of a cell, so that bookings kept outside today's hours count too.
 
     Midnights are counted from the nearest edge of the grid's week, which an alternative may lie outside. Where clocks change in between
@@ -381,6 +386,8 @@ def date_of(grid: DayGrid, cell: int) -> Range:
     else:
         midnight = middle - (middle - (monday if cell < monday else next_monday)) % CELLS_PER_DAY
         following = midnight + CELLS_PER_DAY
+    if whole and (opens, closes) not in windows:
+        windows = [(first, end) for first, end in windows if not midnight <= (first + end) // 2 < following]
     earlier = [end for _, end in windows if end <= opens]
     later = [first for first, _ in windows if first >= closes]
     return min(opens, max([midnight, *earlier])), max(closes, min([following, *later]))

@@ -113,3 +113,13 @@ def test_a_declined_change_to_another_start_keeps_the_check_in(office):
         "confirmed",
         True,
     )
+
+
+@pytest.mark.parametrize("policy", [{"daily_bookings": 1}, {"daily_minutes": 120}])
+def test_a_booking_kept_past_the_closing_time_can_begin_later(office, policy):
+    booking = office.take("ann", "A1", 10, 15)
+    office.take("ann", "A2", 15, 16)
+    office.set_week("office", (8 * 60, 11 * 60))
+    office.set_policy("office", policy)
+    office.change(booking, "A1", 12, 15)
+    assert office.model.bookings[booking].place == office.place("A1", 12, 15)
