@@ -21,8 +21,24 @@ offsets, lengths = st.sampled_from((1, 1, 2, 4)), st.sampled_from((3, 2, 1))
 class Use:
     owner: str
     start: int
-    end: int  # of what is paid for
+    end: int
     live: bool = True
+    forfeited: frozenset = frozenset()  # hours that stay paid, whatever becomes of the booking
+
+    @property
+    def held(self):
+        return frozenset(range(self.start, self.end, HOUR) if self.live else ())
+
+    @property
+    def paid_minutes(self):
+        return HOUR * len(self.held | self.forfeited)
+
+    def given_up(self):
+        return replace(self, live=False, forfeited=self.held | self.forfeited)
+
+
+def _paid_minutes(uses, owner):
+    return sum(each.paid_minutes for each in uses.values() if each.owner == owner)
 
 
 class RoomHours(Machine):
@@ -38,9 +54,7 @@ class RoomHours(Machine):
         self.configure("POST", "spaces/night/checkin", {"grace_minutes": GRACE})
 
     def _left(self, owner):
-        return self.granted[owner] - sum(
-            each.end - each.start for each in self.uses.values() if each.owner == owner
-        )
+        return self.granted[owner] - _paid_minutes(self.uses, owner)
 
     def _current(self):
         return [(name, each) for name, each in self.uses.items() if each.live and each.end > self.model.now]
@@ -54,8 +68,8 @@ class RoomHours(Machine):
 
     def _request(self, wanted, name=""):
         """Book, or move the booking of that name. The cost that is shown first must be right."""
-        before = self.uses.get(name)
-        more = wanted.end - wanted.start - (before.end - before.start if before else 0)
+        after = self._with(wanted, name)
+        more = _paid_minutes(after, wanted.owner) - _paid_minutes(self.uses, wanted.owner)
         others = [each for other, each in self._current() if other != name and each.owner == wanted.owner]
         reasons = {
             "no-pass": more > self._left(wanted.owner),
@@ -74,8 +88,19 @@ class RoomHours(Machine):
         self.require(is_right, Invariant.PASSES, f"room-{answer.code}", reasons)
         self.reach(("moved" if name else "booked") if answer.ok else answer.code)
         if answer.ok:
-            self.uses[answer.body["id"]] = wanted
+            self.uses = {other or answer.body["id"]: each for other, each in after.items()}
         self._check()
+
+    def _with(self, wanted, name):
+        """All uses once this one is placed. It takes over the hours that its owner has paid for and does not hold."""
+        uses = dict(self.uses)
+        added = wanted.held - wanted.forfeited - (uses[name].held if name else set())
+        for other, each in self.uses.items():
+            if other != name and each.owner == wanted.owner:
+                reused = added & (each.forfeited - each.held)
+                uses[other] = replace(each, forfeited=each.forfeited - reused)
+                wanted, added = replace(wanted, forfeited=wanted.forfeited | reused), added - reused
+        return uses | {name: wanted}
 
     def _slot(self, offset):
         return (self.model.now // HOUR + offset) * HOUR
@@ -107,7 +132,8 @@ class RoomHours(Machine):
         has_begun = use.start < self.model.now
         action = action if has_begun else "cancel"
         assert self.call(use.owner, "POST", f"bookings/{name}/{action}").ok
-        self.uses[name] = replace(use, end=self._slot(1) if has_begun else use.start, live=action == "end")
+        rest = replace(use, end=self._slot(1) if has_begun else use.start)
+        self.uses[name] = rest if action == "end" else rest.given_up()
         self.reach("left early" if has_begun else "refunded", self.uses[name].end < use.end)
         self._check()
 
@@ -119,7 +145,7 @@ class RoomHours(Machine):
         for name, use in self._current():
             if use.start == hour:
                 assert not comes or self.call(use.owner, "POST", f"bookings/{name}/checkin").ok
-                self.uses[name] = replace(use, live=comes)
+                self.uses[name] = use if comes else use.given_up()
                 self.reach("no-show", not comes)
         self.model.now = hour + GRACE
         self.cluster.set_clock(self.model.now)
