@@ -54,7 +54,7 @@ def after_change(
     forfeited = _without_lost(intersection(payment.dues, payment.forfeited), lost)
     dues = union(forfeited, binding, wanted)
     if not isinstance(want, BookSeat):  # it cannot be refused, so it must need no other passes
-        dues = intersection(payment.dues if waits else approved_dues, dues)
+        dues = intersection(payment.dues if waits or approved is None else approved_dues, dues)
     elif prices.Tariff(tables, before.user_id, want.space_id).unit_of(want.seat_id) is None:  # nor can this
         dues = intersection(approved_dues or payment.dues, dues)
     if not waits:

@@ -18,6 +18,7 @@ from tests.api.invariants.features.charging import Charging
 from tests.api.invariants.features.passes import Passes
 from tests.api.invariants.features.room_hours import RoomHours
 from tests.api.invariants.machine import ViolationError
+from tests.api.invariants.manual import Wish
 from tests.api.invariants.model import STAFF
 from tests.api.invariants.runs import Script, search
 
@@ -51,6 +52,22 @@ def test_the_principles_hold_when_the_clocks_change():
 @pytest.mark.parametrize("feature", [Charging, ChargingInSpring])
 def test_the_principles_hold_in_many_sequences(feature):
     search(seed_of_run(), batches=20, shrink=True, features=(feature,))
+
+
+def test_a_request_that_ends_early_still_pays_for_its_day():
+    office = type("Script", (Passes, Script), {"reached": Counter()})()
+    try:
+        office.sell_passes()
+        office.set_policy("office", {"approval_minutes": 1440})
+        office.go_to(office.at(9.25))
+        request = office.book(Wish("ann", "ann", office.place("A1", 9, 13), here=True))
+        office.go_to(office.at(9.75))
+        office.end("ann", request)
+        assert office.model.bookings[request].status == "requested"
+        office.respond(request, "approve")
+        assert [each["balance"] for each in office.call("ann", "GET", "me/passes").body["balances"]] == [1]
+    finally:
+        office.teardown()
 
 
 def leave_early_and_come_back():
