@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
 
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
@@ -55,9 +56,10 @@ class Several(Machine):
     @rule(owner=members, role=roles, seat=seats, time=times, mode=st.sampled_from(("free", "all")))
     def book_daily_series(self, owner, role, seat, time, mode):
         actor, first = self.actor_for(owner, role), self.place_at(seat, time)
+        space = self.model.spaces[first.space]
         if first.start <= self.model.now:
-            first = _days_later(first, 1)
-        wishes = [Wish(actor, owner, _days_later(first, days)) for days in range(3)]
+            first = _days_later(first, space, 1)
+        wishes = [Wish(actor, owner, _days_later(first, space, days)) for days in range(3)]
         verdicts = self._grantable(wishes)
         answer = self.book_series(wishes[0], "FREQ=DAILY;COUNT=3", mode)
         if not answer.ok:
@@ -161,8 +163,10 @@ class Several(Machine):
         self.conclude(answer, Cause("import", ADMIN), ids)
 
 
-def _days_later(place, days):
-    return replace(place, start=place.start + days * DAY, end=place.end + days * DAY)
+def _days_later(place, space, days):
+    """The same local time, also when the clocks change."""
+    start = int((space.local(place.start) + timedelta(days)).timestamp()) // 60
+    return replace(place, start=start, end=start + place.end - place.start)
 
 
 def _changed(place, space, name, value):
