@@ -107,4 +107,7 @@ async def racing(cluster: ProcessCluster, seconds: float, wrong: list[str]) -> A
             task.cancel()
             (end,) = await asyncio.gather(task, return_exceptions=True)
         wrong += [f"the races for a fixed desk ended: {end!r}"] if isinstance(end, Exception) else []
-        wrong += await races.check()
+        try:
+            wrong += await races.check()
+        except DeskraftError as error:
+            wrong.append(f"the fixed desk cannot be read after the storm: {error}")

@@ -81,4 +81,7 @@ async def meeting(cluster: ProcessCluster, seconds: float, wrong: list[str]) -> 
             task.cancel()
             (end,) = await asyncio.gather(task, return_exceptions=True)
         wrong += [f"the races for a room ended: {end!r}"] if isinstance(end, Exception) else []
-        wrong += complaints([each async for each in client.history()], acknowledged)
+        try:
+            wrong += complaints([each async for each in client.history()], acknowledged)
+        except DeskraftError as error:
+            wrong.append(f"the meetings cannot be read after the storm: {error}")
