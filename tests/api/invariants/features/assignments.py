@@ -155,7 +155,7 @@ class Assignments(Machine):
             )
             for booking in self.model.bookings.values()
             for place in self.model.held(booking)
-            if booking.owner == desk.holder
+            if booking.owner == desk.holder and not self.model.is_room(place)
         )
         answer = self.call(
             desk.holder, "POST", f"spaces/{space.id}/assignments/{name}/{action}", {"first": str(day)}
