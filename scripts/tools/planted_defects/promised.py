@@ -98,7 +98,7 @@ def only_that_day_counts(patch: pytest.MonkeyPatch) -> None:
     quotas = personal_limits.Change.quotas
 
     def of_the_date(change: personal_limits.Change) -> Iterator[tuple[Code, int, tuple[int, int]]]:
-        date = personal_limits.date_of(change.want.grid, change.start)
+        date = change.date()
         return ((code, limit, date) for code, limit, _ in quotas(change))
 
     patch.setattr(personal_limits.Change, "quotas", of_the_date)
