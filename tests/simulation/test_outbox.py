@@ -4,6 +4,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+import pytest
+
+from deskraft.node.delivery.retry_share import RetryShare
+from scripts.tools.members.virtual import ViolationError
 from scripts.tools.planted_defects.outbox import hurried
 from scripts.tools.simulator.world import World
 
@@ -17,3 +23,11 @@ def test_every_event_is_told_whoever_dies() -> None:
         once += len({(sink_id, place) for sink_id, place, _ in world.sinks.heard})
     assert once > 300
     assert result > once, "some were told again, which is what the ids are for"
+
+
+def test_a_dead_letter_within_the_share_is_a_violation(monkeypatch) -> None:
+    monkeypatch.setattr(RetryShare, "excess", lambda _self, held, _cursor: [held[min(held)]])
+    small = {"deskraft.statemachine.limits.MAX_HELD_EVENTS": 1}
+    with pytest.raises(ViolationError, match=r"mail gave up .* without cause"):
+        for seed in range(1, 6):  # not every world fills the table
+            World(seed, replace(hurried(), small_limits=small)).run()

@@ -3,6 +3,7 @@
 Every member drives a `node.delivery.outbox.Outbox`, as `node.delivery.runner` does, in virtual time; the sinks are the world's. What is
 checked at the end, when everything has been calm for a while: each sink received exactly what was committed, after repeats are dropped by id;
 of one subject in the order of the log; nothing is held back; and while the world ran, that what an outbox keeps in memory stayed bounded.
+The only dead letters allowed are those of an account that used more than its share of a full table of retries.
 
 Sinks fail in phases of a few seconds, and an event at its first attempt only, so that the pauses fit into the calm.
 """
@@ -15,10 +16,11 @@ from deskraft.node.delivery.cloudevents import to_public_event
 from deskraft.node.delivery.outbox import Abandon, Confirm, Deliver, Execute, Outbox
 from deskraft.node.delivery.sink_scheduler import MAX_AHEAD, MAX_WIDTH
 from deskraft.node.delivery.transports import Delivered, Result, Retry
+from deskraft.statemachine import limits
 from deskraft.statemachine.accounts.users.model import ERASED
-from deskraft.statemachine.delivery.sinks.model import SinkChanged
+from deskraft.statemachine.delivery.sinks.eviction import account_of
+from deskraft.statemachine.delivery.sinks.model import Settle, SinkChanged
 from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.limits import MAX_HELD_EVENTS
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command, Envelope, Event, encode_envelope
 from deskraft.statemachine.state import State
@@ -52,6 +54,7 @@ class Sinks:
         self._last_count = 0  # how many of these there were when it was last asked whether there are more
         self._modes = dict.fromkeys(KINDS, "well")
         self._tokens = 0
+        self._over_share: set[tuple[str, EventPosition]] = set()  # by sink: what may become a dead letter
 
     def start(self) -> None:
         """Begin to change moods."""
@@ -97,6 +100,19 @@ class Sinks:
         for index, position, event in state.feed.after(self._noted, 10**9):
             self._noted = (index, position)
             self._subjects[self._noted] = to_public_event(event).subject
+
+    def note_settlement(self, state: State, command: Settle) -> None:
+        """Allow the mail's dead letters that leave an account half of a full table, while another account's event waits."""
+        held = state.outbox.held[command.sink_id]
+        if not command.buried or command.sink_id != "mail" or len(held) < limits.MAX_HELD_EVENTS:
+            return
+        cursor = state.outbox.sinks[command.sink_id].cursor
+        waiting = {account_of(event) for *_, event in state.feed.after(cursor, 10**9)} - {""}
+        for position in held.keys() & {letter.place for letter in command.buried}:
+            account = account_of(held[position].event)
+            older = sum(other < position and account_of(row.event) == account for other, row in held.items())
+            if account and waiting - {account} and 2 * older >= len(held):
+                self._over_share.add((command.sink_id, position))
 
     def catching_up(self) -> bool:
         """Whether a sink has yet to hear of something, and some did hear of something since this was asked before."""
@@ -146,12 +162,16 @@ class Sinks:
         # A majority of wrong clocks may have driven the time of the log ahead: it stands still until theirs get there, and pauses with it.
         waits = {} if self._world.checker.log_time_promised else state.outbox.held[kind]
         held = state.outbox.held[kind].keys() - waits.keys()
-        if sink.cursor != state.feed.last or held or state.outbox.dead_letters[kind] or sink.missed:
+        if sink.cursor != state.feed.last or held or sink.missed:
             raise ViolationError(
                 f"{kind} is not caught up with: {sink.cursor} of {state.feed.last}, {len(state.outbox.held[kind])} held back"
             )
+        letters = state.outbox.dead_letters[kind]
+        for place, letter in letters.items():
+            if (kind, place) not in self._over_share:
+                raise ViolationError(f"{kind} gave up {place} without cause: {letter.why}")
         for place, event in expected.items():
-            if place not in heard and place not in waits:
+            if place not in heard and place not in waits and place not in letters:
                 raise ViolationError(f"{kind} never received {place}: {type(event).__name__}")
         for place, event in heard.items():
             if place not in committed or not _same(committed[place], event):
@@ -216,7 +236,7 @@ class Desk:
                 case Abandon():
                     self._leading += 1
         for dispatch in self.outbox.dispatches.values():
-            if dispatch.kept > MAX_AHEAD + MAX_HELD_EVENTS + MAX_WIDTH:
+            if dispatch.kept > MAX_AHEAD + limits.MAX_HELD_EVENTS + MAX_WIDTH:
                 raise ViolationError(f"the outbox of {node.node_id} keeps {dispatch.kept} events")
 
     def _later(self, seconds: float, action: object) -> None:
@@ -241,6 +261,8 @@ class Desk:
     def _execute(self, sink_id: str, command: Command) -> None:
         node, core = self._node, self._node.core
         assert core is not None
+        if isinstance(command, Settle):
+            self._sinks.note_settlement(core.state, command)
         request_id = self._sinks.token()
         ended: list[bool] = []
 
