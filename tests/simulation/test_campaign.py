@@ -204,6 +204,20 @@ def test_a_record_stays_small_and_knows_its_seeds(tmp_path: Path) -> None:
     assert (again.seeds, again.faults, again.count) == (record.seeds, {"crash": len(seeds)}, 120)
 
 
+def test_a_failed_seed_runs_again_and_counts_once() -> None:
+    record = records.Record()
+    record.add(Result(Job(0, 3), 60.0, 2.0, "", 10, 5), 0, "v1")
+    failed = Result(Job(1, 3), 60.0, 2.0, "", 10, 5, violation="broken")
+    arguments = campaign._arguments(["--first", "0", "--seeds", "2"])
+    for version in ("v1", "v2"):
+        record.add(failed, 0, version)
+        assert [each.version for each in record.violations] == [version]
+        assert campaign._jobs(arguments, record) == [failed.job]
+    record.add(replace(failed, violation=""), 0, "v3")
+    assert campaign._jobs(arguments, record) == []
+    assert (record.violations, record.operations, record.versions) == ([], 20, {"v1": 1, "v3": 1})
+
+
 def test_a_record_of_other_code_is_replaced() -> None:
     record = records.Record(product="abc", operations=2)
     assert records.resumed(record, "abc") is record

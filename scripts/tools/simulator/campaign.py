@@ -115,11 +115,14 @@ def _numbers(text: str) -> tuple[int, ...]:
 
 
 def _jobs(arguments: argparse.Namespace, record: records.Record) -> list[Job]:
-    """What is to be run: with a first seed exactly those from there that have not been recorded, without one so many new ones."""
+    """What is to be run: with a first seed exactly those from there that have not passed, without one so many new ones."""
     nodes, minutes = arguments.nodes or 0, arguments.minutes
 
+    def job(seed: int) -> Job:
+        return Job(seed, nodes or members_for(seed), minutes, arguments.themes, arguments.only)
+
     def new(seed: int) -> bool:
-        return not record.has(seed, nodes, minutes)
+        return not record.has(seed, nodes, minutes) or record.failure_of(job(seed)) is not None
 
     if arguments.first is not None:
         seeds = [seed for seed in range(arguments.first, arguments.first + arguments.seeds) if new(seed)]
@@ -128,10 +131,7 @@ def _jobs(arguments: argparse.Namespace, record: records.Record) -> list[Job]:
     else:
         first = secrets.randbits(31)
         seeds = list(range(first, first + arguments.seeds))
-    return [
-        Job(seed, arguments.nodes or members_for(seed), minutes, arguments.themes, arguments.only)
-        for seed in seeds
-    ]
+    return [job(seed) for seed in seeds]
 
 
 def _ignore_interrupts() -> None:

@@ -1,7 +1,7 @@
 """What a campaign has found so far, in a JSON file that holds the runs of one state of the product.
 
-Seeds are kept as ranges, so the file stays small. A seed that has been recorded is not run again, so a campaign can be stopped at any moment
-and taken up by the same command.
+Seeds are kept as ranges, so the file stays small. A seed that has passed is not run again, so a campaign can be stopped at any moment
+and taken up by the same command. A seed that failed is: its checker may have been corrected.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from pathlib import Path
 import msgspec
 
 from scripts.tools.simulator.nemesis.failpoints import member_points, never_struck
-from scripts.tools.simulator.runs import Result
+from scripts.tools.simulator.runs import Job, Result
 
 ROOT = Path(__file__).resolve().parents[3]
 FORMAT = 2
@@ -61,7 +61,22 @@ class Record(msgspec.Struct):
         return sum(last - first + 1 for part in self.seeds for first, last in part.ranges)
 
     def add(self, result: Result, nodes: int, version: str) -> None:
-        """One more, which belongs to the seeds of so many members (0: the mixture)."""
+        """One more, which belongs to the seeds of so many members (0: the mixture). Of a repeated run only the verdict counts."""
+        job = result.job
+        if earlier := self.failure_of(job):
+            self.violations.remove(earlier)
+            self.versions = dict(Counter(self.versions) - Counter([earlier.version]))
+        else:
+            self._count(result, nodes)
+        self.versions[version] = self.versions.get(version, 0) + 1
+        if result.violation:
+            self.violations.append(Violation(job.seed, job.members, result.violation, version, job.command))
+
+    def failure_of(self, job: Job) -> Violation | None:
+        """The recorded violation of exactly this run."""
+        return next((each for each in self.violations if each.command == job.command), None)
+
+    def _count(self, result: Result, nodes: int) -> None:
         job = result.job
         _insert(self._part(nodes, job.minutes).ranges, job.seed)
         self.simulated_hours += result.simulated_seconds / 3600
@@ -71,9 +86,6 @@ class Record(msgspec.Struct):
         self.reads += result.reads
         self.faults = dict(sorted((Counter(self.faults) + Counter(result.faults)).items()))
         self.failpoints = dict(sorted((Counter(self.failpoints) + Counter(result.failpoints)).items()))
-        self.versions[version] = self.versions.get(version, 0) + 1
-        if result.violation:
-            self.violations.append(Violation(job.seed, job.members, result.violation, version, job.command))
 
     def _part(self, nodes: int, minutes: float) -> Seeds:
         for part in self.seeds:
