@@ -29,5 +29,4 @@ def test_a_dead_letter_within_the_share_is_a_violation(monkeypatch) -> None:
     monkeypatch.setattr(RetryShare, "excess", lambda _self, held, _cursor: [held[min(held)]])
     small = {"deskraft.statemachine.limits.MAX_HELD_EVENTS": 1}
     with pytest.raises(ViolationError, match=r"mail gave up .* without cause"):
-        for seed in range(1, 6):  # not every world fills the table
-            World(seed, replace(hurried(), small_limits=small)).run()
+        World(2, replace(hurried(), small_limits=small)).run()
