@@ -37,6 +37,7 @@ TIME_LIMIT_SECONDS = 3.0  # of an attempt, instead of ten seconds
 ANSWER_SECONDS = 2.0
 LOST_ANSWER_SHARE = 0.05  # the sink has taken it, and nobody hears of it
 PHASE_SECONDS = (0.5, 3.0)
+MAX_KEPT = MAX_AHEAD + limits.MAX_HELD_EVENTS + MAX_WIDTH  # by the shipped limits, also where they are small
 MODES = ("well", "well", "failing", "hanging", "away")
 KINDS = ("mail", "broker")  # the leader opens them itself
 
@@ -162,7 +163,10 @@ class Sinks:
         # A majority of wrong clocks may have driven the time of the log ahead: it stands still until theirs get there, and pauses with it.
         waits = {} if self._world.checker.log_time_promised else state.outbox.held[kind]
         held = state.outbox.held[kind].keys() - waits.keys()
-        if sink.cursor != state.feed.last or held or sink.missed:
+        stopped = len(waits) >= limits.MAX_HELD_EVENTS  # a full table stops the cursor for as long
+        if stopped:
+            expected = {place: event for place, event in expected.items() if place <= sink.cursor}
+        if (sink.cursor != state.feed.last and not stopped) or held or sink.missed:
             raise ViolationError(
                 f"{kind} is not caught up with: {sink.cursor} of {state.feed.last}, {len(state.outbox.held[kind])} held back"
             )
@@ -236,7 +240,7 @@ class Desk:
                 case Abandon():
                     self._leading += 1
         for dispatch in self.outbox.dispatches.values():
-            if dispatch.kept > MAX_AHEAD + limits.MAX_HELD_EVENTS + MAX_WIDTH:
+            if dispatch.kept > MAX_KEPT:
                 raise ViolationError(f"the outbox of {node.node_id} keeps {dispatch.kept} events")
 
     def _later(self, seconds: float, action: object) -> None:
