@@ -30,17 +30,12 @@ MAIL_SECONDS = 30.0
 STOP_SECONDS = 20.0
 BLOCKS = {str(page.relative_to(ROOT)): list(blocks(page)) for page in PAGES}
 RUSSIAN = "docs/user/guide.ru.md"  # has the commands of the English guide, which are run
-FIRST = (
-    "README.md",
-    "docs/integrating/client.md",
-    "docs/user/guide.en.md",
-    "docs/operating/cluster.md",
-    "docs/operating/backup.md",
-)
+FIRST = ("README.md", "docs/integrating/client.md", "docs/user/guide.en.md")
+# In this order: install.md reloads every member, and backup.md leaves one stopped.
+OPERATING = ("docs/operating/install.md", "docs/operating/cluster.md", "docs/operating/backup.md")
 RUNBOOK = "docs/operating/runbook/"  # takes hosts with systemd: test_runbook.py has the drill run it
 OTHERS = tuple(name for name in BLOCKS if name not in (*FIRST, RUSSIAN) and not name.startswith(RUNBOOK))
-# install.md reloads every member, and backup.md leaves one stopped.
-ALL = tuple(dict.fromkeys((*FIRST[:-2], "docs/operating/install.md", *FIRST[-2:], *OTHERS)))
+ALL = tuple(dict.fromkeys((*FIRST, *OPERATING, *OTHERS)))
 
 
 def commands(name: str, language: str) -> list[str]:

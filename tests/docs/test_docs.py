@@ -11,6 +11,7 @@ import re
 import subprocess
 import tomllib
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +39,7 @@ def page(name: str) -> str:
     return found.read_text(encoding="utf-8")
 
 
+@cache
 def anchors(text: str) -> set[str]:
     """The anchors of the headings, as GitHub makes them."""
     headings = re.findall(r"^#+ (.+)$", _FENCED.sub("", text), re.MULTILINE)
@@ -74,15 +76,20 @@ def quoted_messages() -> Iterator[str]:
             yield from re.findall(r"`([^`]+)`", row)
 
 
-@pytest.mark.parametrize("quoted", list(quoted_messages()))
-def test_quoted_messages_are_those_of_the_code(quoted: str) -> None:
-    """The fixed chunks of each message stand in the code; what varies is a gap on both sides."""
-    source = "\n".join(
+@pytest.fixture(scope="module")
+def source() -> str:
+    """The server's code, with strings that continue on the next line joined."""
+    text = "\n".join(
         file.read_text(encoding="utf-8")
         for room in ("api", "node", "statemachine", "deskraft")
         for file in (ROOT / room).rglob("*.py")
     )
-    source = re.sub(r"\"\s*\n\s*f?\"", "", source)  # a text that goes on in the next line
+    return re.sub(r"\"\s*\n\s*f?\"", "", text)
+
+
+@pytest.mark.parametrize("quoted", list(quoted_messages()))
+def test_quoted_messages_are_those_of_the_code(quoted: str, source: str) -> None:
+    """The fixed chunks of each message stand in the code; what varies is a gap on both sides."""
     gaps = r"…|: |identity\.json|\.\.\.|\(host:port\)|\bN\b|\bn\d\b|\b\d+\b|\.dsk|\.seg|snapshot-|journal-|\bok\b|DESKRAFT_ADMIN_PASSWORD"
     chunks = [part.strip(" :,()") for part in re.split(gaps, quoted)]
     wanted = [part for part in chunks if len(part) > 3]

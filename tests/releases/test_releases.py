@@ -1,6 +1,6 @@
 """This program and what earlier releases have written and said: `scripts/tools/release/kept.py` lists it.
 
-What this very tree would leave is checked as well, so that a release is made by what has been tested.
+What this very tree would leave is checked in the nightly run, so that a release is made by what has been tested.
 """
 
 from __future__ import annotations
@@ -38,7 +38,10 @@ ANOTHER_VERSION = (
 )
 
 
-@pytest.fixture(scope="module", params=[*(folder.name for folder in kept.releases()), TREE])
+@pytest.fixture(
+    scope="module",
+    params=[*(folder.name for folder in kept.releases()), pytest.param(TREE, marks=pytest.mark.nightly)],
+)
 def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The folder of each release."""
     if request.param != TREE:
