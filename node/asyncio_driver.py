@@ -112,6 +112,7 @@ class Driver:
         certificate: Certificate | None = None,
     ) -> None:
         self._owner = owner
+        self._is_turn_queued = False
         self._config = config
         self._program = program
         self.node_id = node_id
@@ -303,8 +304,14 @@ class Driver:
         return None
 
     def wake(self) -> None:
-        """See `Port`."""
-        self._loop.call_soon(self.pipeline.turn)
+        """See `Port`. At most one turn is queued: a busy core asks again after every tick, and turns that pile up starve the sockets."""
+        if not self._is_turn_queued:
+            self._is_turn_queued = True
+            self._loop.call_soon(self._take_queued_turn)
+
+    def _take_queued_turn(self) -> None:
+        self._is_turn_queued = False
+        self.pipeline.turn()
 
     def turned(self, applied: bool) -> None:
         """See `Port`; also checks for leader changes and dead links."""

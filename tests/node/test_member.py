@@ -8,6 +8,7 @@ import os
 import shutil
 import socket
 import threading
+import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
 from pathlib import Path
@@ -15,6 +16,7 @@ from typing import Any
 
 import pytest
 
+from deskraft.node import asyncio_driver
 from deskraft.node import pipeline as pipeline_module
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.asyncio_driver import PROGRAM
@@ -580,6 +582,29 @@ async def test_a_member_that_stands_still_answers_in_time(trio: Trio) -> None:
     assert loop.time() - began < 2.0
     assert not member._driver.core.requests
     member._driver.pipeline.halted = False
+
+
+async def test_a_busy_member_polls_its_sockets_between_turns(trio: Trio, monkeypatch) -> None:
+    """However long a backlog lasts, an iteration of the event loop has at most one queued turn and one tick."""
+    await trio.start("n1")
+    core, turns = trio.members["n1"]._driver.core, []
+    tick = core.tick
+
+    def busy_tick() -> None:
+        tick()
+        time.sleep(asyncio_driver.TICK_SECONDS)
+        core.busy = True
+        turns.append(None)
+
+    monkeypatch.setattr(core, "tick", busy_tick)
+    await until(lambda: turns, "the first turn")
+    most = 0
+    for _ in range(15):
+        turns.clear()
+        await asyncio.sleep(0)
+        most = max(most, len(turns))
+    monkeypatch.undo()
+    assert most == 2
 
 
 async def test_a_member_whose_disk_hangs_refuses_and_ends(
