@@ -416,6 +416,7 @@ class Pipeline:
             self._held = held
         if self._trim_index and not self._writing and self._needed_index(core) == self._trim_index:
             self._trim(core, self._trim_index)
+        self.fetcher.tick(core)
         if core.guard.needs_snapshot:
             self.sender.tick(core, self._monotonic())
             if not self.snapshot_index:

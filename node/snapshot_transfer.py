@@ -219,10 +219,19 @@ class SnapshotFetcher:
         self._receiver: snapshot_files.SnapshotReceiver | None = None
         self.ready: snapshot_files.SnapshotReceiver | None = None
         self.ready_from = ""
+        self._early_offer: tuple[str, SnapshotOffer] | None = (
+            None  # came before our link to its sender was up
+        )
+
+    def tick(self, core: Core) -> None:
+        """Answer an early offer as soon as possible: its sender waits seconds before repeating it."""
+        if self._early_offer is not None and self._early_offer[0] in core.linked:
+            self.on_offer(core, *self._early_offer)
 
     def on_offer(self, core: Core, peer_id: str, message: SnapshotOffer) -> None:
         """Start or resume fetching the file; one at or below our commit index is of no use (F3b)."""
-        if message.term < core.guard.term or self.ready is not None:
+        self._early_offer = None if peer_id in core.linked else (peer_id, message)
+        if self._early_offer is not None or message.term < core.guard.term or self.ready is not None:
             return
         if message.index <= core.guard.commit_index:
             self._send(peer_id, SnapshotWant(message.name, message.size_bytes))

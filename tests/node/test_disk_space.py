@@ -154,6 +154,7 @@ def test_a_snapshot_that_does_not_fit_is_not_fetched() -> None:
     disk, disk_space = SimDisk(random.Random(1)), make_disk_space(alarms)
     fetcher = SnapshotFetcher(disk, lambda _, message: sent.append(message), disk_space)
     core = Desks().core("n1")
+    core.link_up("n2")
     name, size = snapshot_name(1_000), 10 * MIB
     offer = m.SnapshotOffer(core.guard.term, name, 1_000, size)
 

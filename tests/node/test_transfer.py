@@ -45,7 +45,7 @@ class _Pair:
             journal=SimpleNamespace(first_index=900, size_bytes=0),
             snapshot_shipped=lambda _, index: self.shipped.append(index),
         )
-        self.lagging: Any = SimpleNamespace(guard=SimpleNamespace(term=1, commit_index=10))
+        self.lagging: Any = SimpleNamespace(guard=SimpleNamespace(term=1, commit_index=10), linked={SENDER})
         self.sender = SnapshotSender(self.disks[SENDER], self._post)
         self.fetcher = SnapshotFetcher(
             self.disks[FETCHER],
@@ -289,3 +289,15 @@ def test_a_slow_link_carries_each_byte_about_once_and_is_never_long_silent(
         pair.now += 0.01
     assert longest < 4.0
     assert sent_bytes < 1.6 * CHUNKS * CHUNK_BYTES
+
+
+def test_an_offer_is_answered_as_soon_as_the_link_back_is_up(pair: _Pair) -> None:
+    pair.publish(1_000)
+    pair.lagging.linked = set()
+    assert [type(each) for each in pair.carry(CHUNKS)] == [SnapshotOffer]
+    pair.fetcher.tick(pair.lagging)
+    assert not pair.waiting
+    pair.lagging.linked = {SENDER}
+    pair.fetcher.tick(pair.lagging)
+    pair.fetcher.tick(pair.lagging)
+    assert pair.waiting == [(SENDER, SnapshotWant(snapshot_name(1_000), 0))]
