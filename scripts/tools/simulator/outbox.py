@@ -55,6 +55,7 @@ class Sinks:
         self._last_count = 0  # how many of these there were when it was last asked whether there are more
         self._modes = dict.fromkeys(KINDS, "well")
         self._tokens = 0
+        self.settled_at = float("-inf")  # when a leader last proposed to record its progress
         self._over_share: set[tuple[str, EventPosition]] = set()  # by sink: what may become a dead letter
 
     def start(self) -> None:
@@ -104,6 +105,7 @@ class Sinks:
 
     def note_settlement(self, state: State, command: Settle) -> None:
         """Allow the mail's dead letters that leave an account half of a full table, while another account's event waits."""
+        self.settled_at = self._world.now
         held = state.outbox.held[command.sink_id]
         if not command.buried or command.sink_id != "mail" or len(held) < limits.MAX_HELD_EVENTS:
             return

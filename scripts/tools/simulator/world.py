@@ -72,6 +72,7 @@ SHORT_RETENTION = {  # several times in a run, and everybody who was erased in i
     "deskraft.node.storage.erasure.PURGE_AFTER_MS": 4_000,
     "deskraft.node.storage.erasure.FORGOTTEN_WITHIN_MS": 10_000,
 }
+SPREAD_SECONDS = 2.0  # for the outbox's last entry to reach every member
 CATCH_UP_SECONDS = 7.0  # longer than any pause of an outbox after the faults: a first retry waits up to six
 CLOCK_READS_PER_LONG_TURN = 6  # at the clock, over which the time that it takes is spread
 
@@ -248,6 +249,8 @@ class World:
         while self.sinks.catching_up() or (self.life.has_bad_memory() and end < latest):
             end += CATCH_UP_SECONDS
             self.timeline.run_until(end)
+        if self.sinks.settled_at > end - SPREAD_SECONDS:
+            self.timeline.run_until(end + SPREAD_SECONDS)
         self.checker.end()
         if complaint := self.upgrades.complaint():
             raise ViolationError(complaint)
