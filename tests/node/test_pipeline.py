@@ -139,6 +139,7 @@ class Bench(SteppedMember):
         writer.write_all()
         data = disk.read(writer.publish())
         name = snapshot_files.snapshot_name(index)
+        self.pipeline.core.link_up(LEADER)
         self.pipeline.receive(LEADER, m.encode(m.SnapshotOffer(term, name, index, len(data))))
         return data
 
