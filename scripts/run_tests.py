@@ -73,7 +73,7 @@ usage: ./scripts/test [quick | coverage | PYTEST ARGUMENT…]
 Installs all that the tests need into .venv, nats-server, chromium, three proxies, faketime, strace and prometheus by apt-get where it can,
 and runs every check: ruff (rules and format), mypy (strict), import-linter (the layers), biome and tsc (the web page), pytest.
 
-  ./scripts/test                         everything, about 22 minutes on two cores
+  ./scripts/test                         everything, about 20 minutes on two cores
   ./scripts/test quick                   the same without the cluster's processes, a browser and long simulations: under three minutes
   ./scripts/test coverage                the share of the lines that the tests without a cluster run, for each package
   ./scripts/test tests/node -k secret    arguments go to pytest
