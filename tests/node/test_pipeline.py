@@ -593,3 +593,14 @@ def test_the_log_in_memory_is_bounded_by_the_state(
         bench.carry_out()
         assert core.journal.size_bytes <= 1.25 * budget
     assert bench.pipeline.snapshots_written == 1_000 // budget
+
+
+def test_a_turn_answers_an_offer_that_came_before_the_link() -> None:
+    bench = Bench()
+    pipeline, name = bench.pipeline, snapshot_files.snapshot_name(50)
+    pipeline.core.link_down(LEADER)
+    pipeline.receive(LEADER, m.encode(m.SnapshotOffer(1, name, 50, 1)))
+    pipeline.core.link_up(LEADER)
+    pipeline.turn()
+    bench.fetch(50, b"x")
+    assert pipeline.halted, "the whole file was accepted, and its installation has begun"
