@@ -219,9 +219,8 @@ class SnapshotFetcher:
         self._receiver: snapshot_files.SnapshotReceiver | None = None
         self.ready: snapshot_files.SnapshotReceiver | None = None
         self.ready_from = ""
-        self._early_offer: tuple[str, SnapshotOffer] | None = (
-            None  # came before our link to its sender was up
-        )
+        # An offer that came before our link to its sender was up.
+        self._early_offer: tuple[str, SnapshotOffer] | None = None
 
     def tick(self, core: Core) -> None:
         """Answer an early offer as soon as possible: its sender waits seconds before repeating it."""

@@ -1,7 +1,7 @@
 """What a campaign has found so far, in a JSON file that holds the runs of one state of the product.
 
 Seeds are kept as ranges, so the file stays small. A seed that has passed is not run again, so a campaign can be stopped at any moment
-and taken up by the same command. A seed that failed is: its checker may have been corrected.
+and taken up by the same command. A failed seed runs again, because its checker may have been corrected.
 """
 
 from __future__ import annotations
