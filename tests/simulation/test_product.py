@@ -11,6 +11,7 @@ from deskraft.statemachine.accounts.personal_invitations import rules as persona
 from deskraft.statemachine.booking.bookings import placement
 from deskraft.statemachine.booking.passes.model import Lot
 from deskraft.statemachine.booking.series import rules as series_rules
+from deskraft.statemachine.outcomes import Outcome
 from scripts.tools.simulator.workloads.alone import Alone
 from scripts.tools.simulator.world import Settings, World
 
@@ -190,6 +191,19 @@ def test_the_commands_of_version_4_keep_their_promises() -> None:
         limited_passes_spent += sum(line.kind == "spent" and line.valid_until > 0 for line in ledger)
     assert not unseen
     assert limited_passes_spent
+
+
+def test_a_refusal_that_set_a_password_is_found_unless_it_precedes_the_invitation() -> None:
+    alone, joined = next(
+        (alone, act.operation)
+        for alone in _version_4_runs()
+        for act in alone.product.acts
+        if act.operation.kind == "accept-invitation" and act.operation.outcome.ok
+    )
+    joined.outcome = Outcome("invitation-ended", joined.outcome.index, joined.outcome.position)
+    assert "no acknowledged invitation set" in str(alone.product.complaints(alone.state))
+    joined.outcome = Outcome("invitation-ended", 1, 0)
+    assert alone.product.complaints(alone.state) == []
 
 
 @pytest.mark.parametrize(

@@ -50,6 +50,26 @@ def next_act(
     return Person(NEWCOMERS), ("accept-invitation", accept)
 
 
+def _refused_before(
+    acts: list[Act], link: PersonalLink, invited_at: tuple[int, int]
+) -> Iterator[AcceptInvitation]:
+    """Attempts to use a link that were logged before its invitation.
+
+    That refusal is not cached, so a copy that the node resent may succeed later. Only this workload sends such commands:
+    the API looks the invitation up before it proposes one.
+    """
+    for act in acts:
+        command, outcome = act.operation.command, act.operation.outcome
+        if (
+            isinstance(command, AcceptInvitation)
+            and command.secret_hash == link.secret_hash
+            and outcome is not None
+            and outcome.code == "invitation-ended"
+            and (outcome.index, outcome.position) < invited_at
+        ):
+            yield command
+
+
 def complaints(acts: list[Act], state: State) -> Iterator[str]:
     """An account is joined once, by its newest link and in time, and has the password that was chosen then."""
     invites = [act.operation.command for act in acts if isinstance(act.operation.command, InvitePeople)]
@@ -68,11 +88,17 @@ def complaints(acts: list[Act], state: State) -> Iterator[str]:
     }
     valid: dict[str, tuple[bytes, int]] = {}  # by user: the newest secret, and when it expires
     passwords: dict[str, str] = {}
+    early: dict[str, AcceptInvitation] = {}  # by user
     for index, position, event in state.feed.after((0, 0), len(state.feed)):
         if isinstance(event, Invited) and event.invitation_id in links:
             link, lifetime_ms = links[event.invitation_id]
             valid[link.user_id] = link.secret_hash, event.at_ms + lifetime_ms
-        elif isinstance(event, PasswordChanged) and (accept := accepted.pop((index, position), None)):
+            for command in _refused_before(acts, link, (index, position)):
+                if command.password_hash == state.accounts.users[link.user_id].password_hash:
+                    early[link.user_id] = command
+        elif isinstance(event, PasswordChanged) and (
+            accept := accepted.pop((index, position), None) or early.pop(event.user_id, None)
+        ):
             secret_hash, expires_ms = valid.get(event.user_id, (b"", 0))
             if event.user_id in passwords:
                 yield f"{event.user_id} was joined twice"
