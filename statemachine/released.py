@@ -6,4 +6,5 @@ RELEASED: dict[int, str] = {
     1: "f09ff4be746eb716",
     2: "d41e427801474715",
     3: "c62186adf46f98d4",
+    4: "cd8f3b2e288929a1",
 }
