@@ -405,7 +405,7 @@ def test_the_model_agrees_while_commands_get_busy():
         state.version = VERSION
         return state
 
-    @settings(max_examples=30, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+    @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
     @given(logs())
     def agrees(batches):
         assert properties.departures(batches, newest) == []
