@@ -19,7 +19,7 @@ from deskraft.api.accounts.sso.relying_party import (
 )
 from deskraft.api.accounts.sso.verification import reason_of
 from deskraft.api.auth.handlers import path_id_or_empty, require_admin, submit
-from deskraft.api.auth.login_names import canonical_login
+from deskraft.api.auth.login_names import canonical_login, login_key_of
 from deskraft.api.auth.person_lookup import person_named
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.local_time import instant_of_ms
@@ -253,17 +253,20 @@ async def unlink(context: RequestContext, _: None) -> web.Response:
     "Switch passwords off or on",
     {204: None},
     body=BreakGlassBody,
-    problems=("forbidden", "invalid-login", "user-not-found", "last-way-in"),
+    problems=("forbidden", "invalid-login", "user-not-found", "ambiguous-person", "last-way-in"),
     step_up="log",
     example={"logins": []},
 )
 async def set_break_glass(context: RequestContext, body: BreakGlassBody) -> web.Response:
-    """Only the listed administrators can log in by password. An empty list allows all users."""
+    """Only the administrators listed by login, email address or full name can log in by password. An empty list allows all users."""
     state, _user = await require_admin(context)
-    ids = tuple(state.accounts.users_by_login.get(canonical_login(login)[1], "") for login in body.logins)
-    if not all(ids):
-        raise ApiError("user-not-found")
-    outcome = await submit(context, SetBreakGlass(ids), body)
+    ids = []
+    for text in body.logins:
+        user = state.user_by_login_key(login_key_of(text)) or person_named(state, text)
+        if user is None:
+            raise ApiError("user-not-found" if login_key_of(text) else "invalid-login")
+        ids.append(user.id)
+    outcome = await submit(context, SetBreakGlass(tuple(ids)), body)
     return empty_response(outcome.index)
 
 

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 
 from deskraft.api.auth.person_lookup import people_named
+from deskraft.client._async_client import Client
+from deskraft.client.errors import Refused
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.api.conftest import Node, expect_problem
-from tests.api.identity_provider import Visitor, identity_provider
-from tests.api.test_personal_invitations import ACCEPT, ADA, ada_joins, import_people, invite, log_in
+from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.identity_provider import SSO, Visitor, identity_provider
+from tests.api.test_personal_invitations import ACCEPT, ADA, USERS, ada_joins, import_people, invite, log_in
+from tests.client.test_cli import Shell
 
 DEPUTIES = "/api/v1/me/deputies"
 
@@ -40,6 +45,42 @@ async def test_address_and_name_find_only_people_whom_the_directory_shows(node: 
         assert len((await (await node.get(f"/api/v1/invitees?search={ADA}", bob)).json())["items"]) == found
         for text in (ADA, "Ada Lovelace"):
             assert (await node.put(DEPUTIES, {"logins": [text]}, bob)).status == status
+
+
+async def test_command_line_names_deputies_by_address_and_full_name(node: Node, tmp_path: Path) -> None:
+    await ada_joins(node, await node.admin())
+    bob, ada = await node.user("bob"), (await node.tokens(ADA))["access_token"]
+    await node.put(DEPUTIES, {"logins": ["bob"]}, ada)
+    shell = Shell(tmp_path, str(node.client.make_url("")))
+    await asyncio.to_thread(shell, "login", "bob", DESKRAFT_PASSWORD=PASSWORD)
+    for text in (ADA.upper(), "Lovelace, Ada"):
+        await node.put(DEPUTIES, {"logins": ["ada.lovelace", "oleg"]}, bob)
+        for args in (("history", "--of", text), ("deputies", "--remove", text)):
+            result = await asyncio.to_thread(shell, *args)
+            assert result.exit_code == 0, result.output
+        assert result.stdout.startswith("Can book for you: Олег Титов") and result.stdout.count("Ada") == 1
+
+
+async def test_client_finds_a_name_with_a_comma_and_reports_namesakes(node: Node) -> None:
+    admin = await node.admin()
+    await import_people(node, admin, 'login,name\njo1,Jo March\njo2,Jo March\nida,"Falk, Ida"')
+    async with Client(str(node.client.make_url("")), token=admin) as client:
+        for text in ("Ida Falk", "Ida, Falk"):
+            assert await client.people.find(text) == node.replica.state.accounts.users_by_login["ida"]
+        with pytest.raises(Refused, match="jo1") as refusal:
+            await client.people.find("Jo March")
+    assert refusal.value.code == "ambiguous-person"
+
+
+async def test_break_glass_administrator_is_named_by_address_or_full_name(node: Node) -> None:
+    admin = await node.admin()
+    await ada_joins(node, admin)
+    ada_id = node.replica.state.accounts.users_by_login["ada.lovelace"]
+    await node.post(f"{USERS}/{ada_id}/promote", {}, admin)
+    async with identity_provider(node):
+        for text in (ADA, "Ada Lovelace"):
+            assert (await node.put(f"{SSO}/break-glass", {"logins": [text]}, admin)).status == 204
+            assert list(node.replica.state.sso.break_glass) == [ada_id]
 
 
 async def test_guesses_by_login_and_by_address_share_one_throttle(node: Node) -> None:

@@ -88,8 +88,9 @@ def test_users_with_delegated_access_are_listed_added_and_removed(shell: Shell, 
     node.on("PUT /api/v1/me/deputies", no_content)
     assert shell("deputies", "--add", "carl", "--remove", "Bob").exit_code == 0
     assert node.asked("PUT /api/v1/me/deputies")[0].body == {"logins": ["carl"]}
+    node.on("GET /api/v1/invitees", ok({"items": []}))
     result = shell("deputies", "--remove", "bob@example.org")
-    assert result.exit_code == 2 and "not a login or a name on the list, which has: bob" in result.stderr
+    assert result.exit_code == 1 and "matches nobody on the list, which has: bob" in result.stderr
     assert len(node.asked("PUT /api/v1/me/deputies")) == 1
     assert shell("deputies", "--remove", "nobody").exit_code == 0
 

@@ -40,6 +40,9 @@ function detailText({ what, detail }) {
 async function subjectNamed(text, all) {
   if (!text) return "";
   const isNamed = (name) => name && nameKey(name) === nameKey(text);
+  // The server matches an address only as a whole, and does not return it.
+  const hasAddress = (login) => text.includes("@") && !login.includes(text);
+  const isMeant = ({ login, display_name }) => isNamed(login) || isNamed(display_name) || hasAddress(login);
   const people = (await apiRequest("GET", `/api/v1/people?${new URLSearchParams({ search: text })}`)).body
     .items;
   const found = [
@@ -47,7 +50,7 @@ async function subjectNamed(text, all) {
     ...all.flatMap((space) =>
       space.seats.filter((seat) => isNamed(seat.label)).map((seat) => `${space.id}/${seat.id}`),
     ),
-    ...people.filter((each) => isNamed(each.login) || isNamed(each.display_name)).map((each) => each.id),
+    ...people.filter(isMeant).map((each) => each.id),
   ];
   if (found.length > 1 && !found.includes(text))
     throw new ValidationError(t("aboutSeveral", { ids: found.slice(0, 5).join(", ") }));
@@ -100,7 +103,7 @@ export default {
       [["", t("all")], ...Object.keys(GROUPS).map((each) => [each, t(`group.${each}`)])],
       topic,
     );
-    const about = el("input", { type: "search", value: subject, maxlength: 64 });
+    const about = el("input", { type: "search", value: subject, maxlength: 254 });
     let number = 0; // generation counter: responses for an older generation are discarded
     const draw = (cursor = "", mine = number) =>
       load(foot, async () => {

@@ -2,6 +2,7 @@
 
 import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
 import { rowActions } from "../../lib/row_actions.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
@@ -92,11 +93,11 @@ function group(container, id) {
       const addPerson = () =>
         act(t("addPerson"), {
           content: field(
-            t("login"),
+            translate("deputies.login"),
             el("input", {
               name: "login",
               required: true,
-              maxlength: 64,
+              maxlength: 254,
               autocomplete: "off",
               autocapitalize: "none",
               autofocus: true,

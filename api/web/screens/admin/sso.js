@@ -194,7 +194,9 @@ function applicantRow(each, act) {
 function passwords(named) {
   const logins = input("logins", named.join(", "));
   return settings(field(t("sso.breakGlass"), logins, t("sso.breakGlassHint")), async () => {
-    await apiRequest("PUT", `${PATH}/break-glass`, { body: { logins: words(logins.value) } });
+    await apiRequest("PUT", `${PATH}/break-glass`, {
+      body: { logins: logins.value.match(/[^\s,](?:[^,]*[^\s,])?/g) ?? [] },
+    });
     toast(t("saved"));
   });
 }

@@ -81,7 +81,7 @@ def deputies(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
         current = await client.people.deputies()
         if not add and not remove:
             return current
-        await client.people.set_deputies(_changed(current.deputies, add, remove))
+        await client.people.set_deputies(await _changed(client, current.deputies, add, remove))
         return await client.people.deputies()
 
     result = context.run(work)
@@ -113,7 +113,7 @@ def colleagues(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
         current = await client.people.colleagues()
         if not add and not remove:
             return current
-        await client.people.set_colleagues(_changed(current.colleagues, add, remove))
+        await client.people.set_colleagues(await _changed(client, current.colleagues, add, remove))
         return await client.people.colleagues()
 
     result = context.run(work)
@@ -126,15 +126,17 @@ def colleagues(add: tuple[str, ...], remove: tuple[str, ...]) -> None:
     context.show(result, *lines)
 
 
-def _changed(before: list[PersonView], add: tuple[str, ...], remove: tuple[str, ...]) -> list[str]:
+async def _changed(
+    client: Client, before: list[PersonView], add: tuple[str, ...], remove: tuple[str, ...]
+) -> list[str]:
     """Return the logins in `before` without the people in `remove`, followed by the people in `add`."""
-    for text in remove:
-        if "@" in text and not named(
-            before, text
-        ):  # The list shows no addresses, so this could be anybody on it.
+    excluded = set()
+    for text in (*add, *remove):
+        if person := await named(client, before, text):
+            excluded.add(person.id)
+        elif "@" in text and text in remove:  # The address may be a blocked person's, whom no search finds.
             logins = ", ".join(person.login for person in before) or "nobody"
-            context.fail(f"{text} is not a login or a name on the list, which has: {logins}")
-    excluded = {person.id for text in (*add, *remove) for person in named(before, text)}
+            raise click.ClickException(f"{text} matches nobody on the list, which has: {logins}")
     return [*(person.login for person in before if person.id not in excluded), *add]
 
 

@@ -272,8 +272,8 @@ async def user_id_of(client: Client, login: str) -> str:
     except Refused as refused:
         if refused.code != "forbidden":
             raise
-        if len(matches := named((await client.people.deputies()).represents, login)) == 1:
-            return matches[0].id
+        if person := await named(client, (await client.people.deputies()).represents, login):
+            return person.id
         raise
 
 

@@ -432,17 +432,8 @@ def limits(space_id: str, empty_minutes: int | None, **given: Any) -> None:
 
 
 async def _member(client: Client, login: str) -> Person:
-    offered = await client.rooms.find_people(login)
-    # The server matches an address only as a whole, and does not return it.
-    matches = named(offered, login) or [
-        person for person in offered if "@" in login and login.casefold() not in person.login.casefold()
-    ]
-    if len(matches) > 1:
-        raise click.ClickException(
-            f"several people match {login}: {', '.join(person.login for person in matches)}"
-        )
-    if matches:
-        return matches[0]
+    if person := await named(client, await client.rooms.find_people(login), login):
+        return person
     raise click.ClickException(f"no user with the login {login} is visible to you; invite them with --guest")
 
 
