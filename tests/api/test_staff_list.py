@@ -93,6 +93,11 @@ async def answered(node, table, *choices, **terms):
         f"Name,Email,Active?\nIda Falk,{IDA},Y\nMax Horn,{MAX},N",
         "version:v1.0\nName [displayName] Required,User name [userPrincipalName] Required,Block sign in [accountEnabled]\n"
         f"Ida Falk,{IDA},No\nMax Horn,{MAX},Yes",
+        "Display name,Proxy addresses,User principal name,Block credential\n"
+        f"Ida Falk,smtp:if@example.com+SMTP:{IDA}+SIP:if@example.com,if@corp.example.com,False\nMax Horn,,{MAX},True",
+        f"user.id,user.firstName,user.lastName,user.email,user.status\nu1,Ida,Falk,{IDA},ACTIVE\nu2,Max,Horn,{MAX},SUSPENDED",
+        f"HR full name,HR contact,HR status\nIda Falk,{IDA},Active\nMax Horn,{MAX},Terminated",
+        f"Worker,Email,Leave End Date,Termination Date\nIda Falk,{IDA},2020-01-31,\nMax Horn,{MAX},,2020-01-31",
         '<meta charset="UTF-8">\n<table><tr><th>Сотрудник</th><th>E-Mail</th><th>Активность</th></tr>\n'
         f'<tr><td><a href="/1">Ida&nbsp;Falk</a></td><td>{IDA}</td><td>Да</td></tr><TR><TD>Max Horn<TD>{MAX}<TD>Нет</table>',
     ],
@@ -158,6 +163,79 @@ async def test_department_headings_are_asked_about_and_can_become_groups(node):
         "ida": ("Ida Falk", IDA, ("blue-sky",), False),
         "max": ("Max Horn", MAX, (), False),
     }
+
+
+async def test_department_heading_with_a_head_count_is_asked_about(node):
+    await answered(node, f"Сотрудник;Ставок;Email\nСклад;1,5;\nIda Falk;1;{IDA}\nИтого;1,5;", "team")
+    assert accounts(node) == {"ida": ("Ida Falk", IDA, ("sklad",), False)}
+
+
+@pytest.mark.parametrize("heading", [",Former employees:,,", "Уволенные,,,", ",,,Status: Terminated"])
+async def test_people_under_a_heading_of_leavers_are_blocked(node, heading):
+    rows = f"1,Ida Falk,{IDA},\n{heading}\n2,Max Horn,{MAX},\nSales,,,\n3,Jon Berg,jon@example.com,"
+    await send(node, "people", f"No,Name,Email,Status\n{rows}")
+    assert (list(accounts(node)), blocked(node)) == (["ida", "max", "jon"], ["max"])
+
+
+@pytest.mark.parametrize(
+    ("heading", "answers", "groups", "asked"),
+    [
+        ("Department", {}, ("sales-emea",), [("commas", ["one", "several"])]),
+        ("Department", {"commas": "several"}, ("emea", "sales"), []),
+        ("Teams", {}, ("emea", "sales"), []),
+    ],
+)
+async def test_comma_in_a_department_does_not_silently_make_two_groups(node, heading, answers, groups, asked):
+    table = f'Email,{heading}\n{IDA},"Sales, EMEA"'
+    view = await send(node, "people", table, answers=answers)
+    assert (accounts(node)["ida"][2], questions(view["warnings"])) == (groups, asked)
+    assert tally(await send(node, "people", table)) == (0, 0, 0, 1)
+
+
+async def test_account_with_an_alias_of_the_mailbox_is_asked_about(node):
+    await send(node, "people", f"Name,Email\nIda Falk,{IDA}")
+    await answered(node, f"Name,Proxy addresses\nIda Horn,SMTP:horn@example.com+smtp:{IDA}", "same")
+    assert accounts(node) == {"ida": ("Ida Horn", "horn@example.com", (), False)}
+
+
+@pytest.mark.parametrize("heading", ["Email", "Login"])
+async def test_new_hire_with_a_leavers_first_name_and_address_does_not_get_their_account(node, heading):
+    head = f"Name,{heading},Status\n"
+    await send(node, "people", f"{head}Max Horn,{MAX},Terminated")
+    table = f"{head}Max Berg,{MAX},Active"
+    assert tally(await answered(node, table, "new")) == (1, 0, 0, 0)
+    assert tally(await send(node, "people", f"{table}\nMax Horn,{MAX},Terminated")) == (0, 0, 0, 2)
+    assert list(accounts(node).values()) == [("Max Horn", "", (), True), ("Max Berg", MAX, (), False)]
+
+
+@pytest.mark.parametrize("has_joined", [False, True])
+async def test_one_list_blocks_a_leaver_and_passes_their_address_on(node, has_joined):
+    head = "Name,Email,Status\n"
+    if has_joined:
+        await send(node, "people", f"{head}Max Horn,{MAX},Active")
+        await joins(node, "max")
+    table = f"{head}Max Horn,{MAX},Terminated\nMax Berg,{MAX},Active"
+    await send(node, "people", table, answers={"block-1": "block"})
+    assert accounts(node) == {"max": ("Max Horn", "", (), True), "max2": ("Max Berg", MAX, (), False)}
+    assert tally(await send(node, "people", table, sync=True)) == (0, 0, 0, 2)
+    assert differences(node.replica.state) == []
+
+
+async def test_employee_id_and_name_outrank_an_address_that_another_account_has(node):
+    table = f"Employee ID,Name,Email,Status\n2,Max Berg,{MAX},Active\n1,Max Horn,{MAX},Terminated"
+    await send(node, "people", table)
+    assert tally(await send(node, "people", table)) == (0, 0, 0, 2)
+
+
+async def test_leaver_who_returns_a_year_later_logs_in_to_the_same_account(node):
+    await send(node, "people", staff(*range(6)))
+    await joins(node, "person0")
+    await send(node, "people", staff(*range(1, 6)), sync=True)
+    assert await log_in(node, "person0@example.com") != "person0"
+    node.replica.advance(365 * 86_400)
+    node.importer = await node.admin()
+    assert tally(await send(node, "people", staff(*range(6)), sync=True)) == (0, 1, 0, 5)
+    assert await log_in(node, "person0@example.com") == "person0"
 
 
 async def test_corrected_address_keeps_the_account_and_ends_the_old_link(node):
@@ -341,7 +419,7 @@ async def test_confirmed_address_follows_the_list_once_its_owner_confirms_the_ne
 async def test_unblocked_leaver_does_not_share_the_address_of_a_new_hire(node):
     head = "Employee ID,Name,Email,Status\n"
     await send(node, "people", f"{head}1,Max Horn,{MAX},Terminated\n2,Max Berg,,Active")
-    await answered(node, f"{head}2,Max Berg,{MAX},Active", "same")
+    assert tally(await send(node, "people", f"{head}2,Max Berg,{MAX},Active")) == (0, 1, 0, 0)
     await node.post(f"{USERS}/{id_of(node, 'max')}/unblock", {}, node.importer)
     assert blocked(node) == []
     assert node.replica.state.user_by_address(MAX).display_name == "Max Berg"

@@ -16,8 +16,8 @@ _WORDS = {"left": True, "stays": False, "no": True, "yes": False}
 
 
 def has_left(row: Row, today: date) -> bool | None:
-    """Return whether any column says that the person has left, or None if the table has no such column. Raises `LineError`."""
-    names = [name for name in row.table.header.fields if field_of(name) in LEAVING_FIELDS]
+    """Return whether a column or the section's heading says that the person has left, or None if neither can. Raises `LineError`."""
+    names = [name for name in row.table.header.fields | row.cells if field_of(name) in LEAVING_FIELDS]
     doubts = []
     for name in names:
         try:

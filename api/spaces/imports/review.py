@@ -154,7 +154,8 @@ class Review:
             self.what
         ]
         if self.what == "people":
-            await self._staff.survey(self._replica.state, chain.from_iterable(batches()))
+            all_rows = chain.from_iterable(batches())
+            await self._staff.survey(self._replica.state, all_rows, self._replica.now_ms())
         for rows in batches():
             check(rows)
             self._trim()

@@ -241,9 +241,12 @@ def _check_person(tables: Tables, person: NewPerson, creatable: set[str], earlie
 
 def _check_address(tables: Tables, person: NewPerson, earlier: NewAccounts) -> Code | None:
     address = person.address.lower()
-    # A staff list may pass a leaver's address on.
+    # A staff list may pass a leaver's address on, also if an earlier row has only just blocked the leaver.
     if address in earlier.addresses or any(
-        person.listing is None or not (holder_id == person.user_id or users.is_blocked(tables, holder_id))
+        person.listing is None
+        or not (
+            holder_id == person.user_id or holder_id in earlier.leaving or users.is_blocked(tables, holder_id)
+        )
         for holder_id in tables.notifications.by_address.get(address, ())
     ):
         return "email-taken"

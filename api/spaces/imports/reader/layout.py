@@ -25,6 +25,7 @@ _TOTAL = re.compile(
 )
 _BARE_TOTAL = re.compile(rf"{_TOTAL_WORD}(?:[^:]{{0,30}}:.*| .*\d.*)?|итого .*|\d+ .*", re.IGNORECASE)
 _FIGURE = re.compile(r"[\d\s.,:%-]*(?:(?<=\d )\w+\.?)?")
+_COUNT = re.compile(r"\d{1,3}(?:[.,]\d+)?")
 _FLOOR_WORD = r"(?:floor|level|этаж|etage|stock(?:werk)?|[ou]g|(?:ober|unter)?geschoss)"
 _ORDINAL = r"(?:-?\d+(?:\.|st|nd|rd|th|-?[ыои]?й)?|ground|top|first|second|third|\w+th|\w+[ыои]й|(?:erst|zweit|dritt|viert|fünft)e[rs]?)"
 _FLOOR = re.compile(
@@ -156,15 +157,21 @@ class Layout:
         )
 
     def _filled(self, record: Sequence[str]) -> dict[int, str]:
-        """Return the row's non-empty texts by column index. If the mapped columns hold only a definite heading, unmapped
-        columns are left out.
+        """Return the row's non-empty texts by column index. Unmapped columns are left out if the mapped ones hold only a
+        definite heading, or only a name that is followed by head counts.
         """
         filled = {at: text for at, cell in enumerate(record) if (text := " ".join(cell[:100].split()))}
         if self._has_spare_columns and len(filled) > 1:
             mapped = {at: text for at, text in filled.items() if at in self._fields}
-            if len(mapped) == 1 and self._is_heading(record, mapped):
+            if len(mapped) == 1 and (self._is_heading(record, mapped) or self._has_only_counts(filled)):
                 return mapped
         return filled
+
+    def _has_only_counts(self, filled: dict[int, str]) -> bool:
+        (at, _), *others = filled.items()
+        return self._fields.get(at) in _NAME_FIELDS["people"][1:] and all(
+            _COUNT.fullmatch(text) for _, text in others
+        )
 
     def _meaning(self, line: int, record: Sequence[str], filled: dict[int, str]) -> str:
         ((at, text),) = filled.items()
@@ -173,6 +180,8 @@ class Layout:
             return name
         if self._is_heading(record, filled):
             return "floor" if self._what == "seats" and _FLOOR.fullmatch(text) else "skip"
+        if self._what == "people" and name in ("", "status") and not _FIGURE.fullmatch(text):
+            return "skip"
         shape = self._shape(at, text)
         if at not in self._name_columns or self._is_plain_name(text):
             return "data"

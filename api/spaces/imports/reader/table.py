@@ -254,7 +254,10 @@ class Table:
                 if name in ("floor", "zone"):
                     sections = {"floor": sections["floor"], name: text}
                 elif self.what == "people":
-                    sections = {"team": text if name == "team" else ""}
+                    is_of_leavers = meaning("employment", status := text.rpartition(":")[2]) == "left"
+                    sections = (
+                        {"status": status} if is_of_leavers else {"team": text if name == "team" else ""}
+                    )
             elif row.role != "total":
                 above = {name: row.get(name) or text for name, text in above.items()}
                 inherited = (*above.items(), *sections.items())

@@ -75,7 +75,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "фамилия,имя,отчество, last name,first name, anzeigename, angezeigter name, vollständiger name",
         "first_name": "first name, given name, forename, имя, vorname",
         "last_name": "last name, surname, family name, фамилия, nachname, familienname",
-        "email": EMAIL,
+        "email": f"{EMAIL}, proxy addresses, прокси-адреса",
         "principal_name": PRINCIPAL_NAME,
         "groups": "groups, group, группы, группа, gruppen, gruppe",
         "team": "team, teams, department, команда, отдел, подразделение, подразделения, abteilung",
@@ -218,7 +218,8 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     "employment": {
         "left": "terminated, left, leaver, resigned, dismissed, former, former employee, ex-employee, offboarded, separated, "
         "deactivated, deprovisioned, suspended, inactive, уволен, уволена, уволен(а), уволился, уволилась, не работает, "
-        "бывший сотрудник, увольнение, ув., ausgeschieden, ausgetreten",
+        "бывший сотрудник, увольнение, ув., ausgeschieden, ausgetreten, leavers, former employees, former staff, "
+        "terminated employees, inactive employees, уволенные, уволенные сотрудники, бывшие сотрудники",
         "stays": "employed, current, hired, onboarding, probation, full-time, part-time, on leave, работает, работа, принят, "
         "принята, в штате, действующий, испытательный срок, отпуск, в отпуске, командировка, болезнь, beschäftigt, "
         "leave, вн. совм., совм., осн., contractor, intern, отпуск основной, отпуск по уходу за ребёнком, отпуск по беременности и родам",
