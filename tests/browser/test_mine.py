@@ -103,7 +103,7 @@ async def test_booking_is_moved_and_move_is_undone(
 
     await booked(node, bob, "A3", TUESDAY, 13)
     await dialog.get_by_role("button", name="Move", exact=True).click()
-    await expect(dialog).to_contain_text("Someone has just booked this desk")
+    await expect(dialog).to_contain_text("Someone else has just booked it")
     await dialog.get_by_role("button", name="Desk B1 · 11:00–14:00").click()
     await expect(dialog).to_contain_text("New: Desk B1")
     await dialog.get_by_role("button", name="Move", exact=True).click()

@@ -167,6 +167,22 @@ async def test_buffer_between_meetings_blocks_adjacent_slots_except_when_moving_
     await expect(page.locator("dialog [name=move-seat]")).to_have_count(1)
 
 
+async def test_offer_for_a_taken_room_opens_the_meeting_dialog(node, open_page):
+    office = await Office().open(node)
+    taken = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{MONDAY}T10:00:00+03:00"}
+    await good(await node.post(BOOKINGS, taken, office.bob), 201)
+    page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone", language="en")
+    await set_hours(page, "10:00", "11:00")
+    await tile(page, "A1").click()
+    await expect(bar(page).get_by_role("button", name="Wait for")).to_have_text("Wait for this room")
+    await bar(page).get_by_role("button", name="B1 · 10:00–11:00").click()
+    await page.locator("dialog [name=subject]").fill("Budget")
+    await submit(page)
+    await expect(page.locator("dialog[open]")).to_have_count(0)
+    (booking,) = (await office.get(BOOKINGS, office.alice))["items"]
+    assert (booking["subject"], booking["seat_id"], booking["starts_at"][11:16]) == ("Budget", "B1", "10:00")
+
+
 async def test_room_chosen_while_the_whole_day_is_selected_opens_the_meeting_dialog_for_one_slot(
     node, open_page
 ):

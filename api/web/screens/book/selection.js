@@ -130,18 +130,24 @@ export class Selection {
    * unavailable. A room opens the meeting dialog.
    */
   pressSeat(row) {
-    const { screen } = this;
     const cells = { row, ...this.hours };
+    if (this.offerMeeting(cells)) return;
     const column = this.firstBlocked(cells);
-    const meeting = screen.day.rows[row].seat.capacity && !screen.actions?.moving && this.meetingSlots(cells);
-    if (meeting) {
-      this.release();
-      screen.withControls(() => busy(null, () => screen.actions.meet(row, meeting.first, meeting.last)));
-    } else if (column < 0) this.choose(this.cells?.row === row ? null : cells);
+    if (column < 0) this.choose(this.cells?.row === row ? null : cells);
     else {
       const own = this.screen.day.rows[row].states.indexOf("mine", cells.first);
       this.explain(row, own >= 0 && own <= cells.last ? own : column, this.hours);
     }
+  }
+
+  /** Open the meeting dialog if these cells are a room's and it can be booked. Return whether the dialog opens. */
+  offerMeeting(cells) {
+    const [{ screen }, { row }] = [this, cells];
+    const meeting = screen.day.rows[row].seat.capacity && !screen.actions?.moving && this.meetingSlots(cells);
+    if (!meeting) return false;
+    this.release();
+    screen.withControls(() => busy(null, () => screen.actions.meet(row, meeting.first, meeting.last)));
+    return true;
   }
 
   /** Return the slots to propose for a meeting: these cells, or their first free slot if they are too long. Null if none is free. */
