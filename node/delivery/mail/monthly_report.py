@@ -23,16 +23,18 @@ from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 
 HALF_DAY_MS = 12 * 3_600_000
-_WORDS: dict[Language, tuple[str, str, str]] = {
+_WORDS: dict[Language, tuple[str, str, str, str]] = {
     "en": (
         "Monthly report: {month}",
         "How your spaces were used in {month}:",
         "{bookings} bookings, {people} people, {time}; no-shows: {no_shows}, cancelled: {cancelled}",
+        "meeting rooms",
     ),
     "ru": (
         "{month}: итоги",
         "Как использовались ваши коворкинги ({month}):",
         "броней: {bookings}, людей: {people}, {time}; неявок: {no_shows}, отмен: {cancelled}",
+        "переговорные",
     ),
 }
 
@@ -46,16 +48,25 @@ def month_at(now_ms: int) -> int:
 async def report_of(
     state: State, archive: ArchiveReader | None, user_id: str, language: Language, month: int
 ) -> MailContent | None:
-    """Build the monthly report on the spaces where the user is staff, or return None if there are none."""
+    """Build the monthly report on the spaces where the user is staff, or return None if there are none. Booked rooms get their own row."""
     spaces = [space for space in state.spaces.by_id.values() if is_staff(state, user_id, space.id)]
     if not spaces:
         return None
-    _, rows = await figures_of(state, archive, [_span(space, month) for space in spaces], "space")
-    subject, opening, line = _WORDS[language]
+    spans = [_span(space, month) for space in spaces]
+    room_spans = [span._replace(rooms=True) for span in spans if state.spaces.rooms.get(span.space.id)]
+    _, desks = await figures_of(state, archive, spans, "space")
+    rooms = (await figures_of(state, archive, room_spans, "space"))[1] if room_spans else {}
+    subject, opening, line, of_rooms = _WORDS[language]
     first = datetime(month // 12, month % 12 + 1, 1, tzinfo=UTC)
     name = format_date(first, "LLLL y", language)
     facts = tuple(
-        Fact(space.name, _describe(line, rows.get(space.id, Figures()), language)) for space in spaces
+        Fact(label, _describe(line, figures, language))
+        for space in spaces
+        for label, figures in (
+            (space.name, desks.get(space.id, Figures())),
+            (f"{space.name}, {of_rooms}", rooms.get(space.id)),
+        )
+        if figures is not None
     )
     opening = opening.format(month=name)
     page = Fact(WORDS[language].front_desk, "#/desk")
