@@ -160,6 +160,43 @@ async def test_series_can_move_onto_its_own_dates(team):
     await team.step(*EVERYONE)
 
 
+async def test_series_never_gets_two_dates_on_one_day(team):
+    series = await team.book("bob", "vera", rrule="FREQ=DAILY;COUNT=3")
+    first, second, third = await team.dates(series)
+    await refused(team, f"{first}/move", {"date": "2026-12-02", "time": "15:00"}, 409, "series-day-taken")
+    await team.send("post", f"{second}/cancel")
+    await team.send("post", f"{first}/move", {"date": "2026-12-02", "time": "15:00"})
+    await refused(
+        team, f"{series}/restore", {"booking_id": second.rpartition("/")[2]}, 409, "series-day-taken"
+    )
+    await team.send("post", f"{third}/move", {"date": "2026-12-04", "time": "15:00"})
+    exceptions = [{"date": "2026-12-05", "starts_at": "2026-12-04T08:00:00+01:00"}]
+    await refused(
+        team, f"{series}/extend", {"until": "2026-12-05", "exceptions": exceptions}, 409, "series-day-taken"
+    )
+    await team.send("post", f"{series}/extend", {"until": "2026-12-05"})
+    assert await starts(team, series) == ["12-02T15:00", "12-04T15:00", "12-05T10:00"]
+    await team.step(*EVERYONE * 5)
+
+
+@pytest.mark.parametrize(("was", "now"), [("10:00", "14:00"), ("22:00", "06:00"), ("06:00", "22:00")])
+async def test_daily_series_moves_by_a_day_only_as_far_as_its_days_are_vacated(team, was, now):
+    series = await team.book("vera", start=f"2026-12-01T{was}", rrule="FREQ=DAILY;COUNT=4")
+    await take(team, "2026-12-03", now)
+    await team.mails()
+    for action in ("move/preview", "move"):
+        answer = await team.send("post", f"{series}/{action}", {"date": "2026-12-02", "time": now})
+        assert codes(answer) == ["series-day-taken", "seat-taken", "ok", "ok"]
+    await team.step("alice", "vera")
+
+
+async def test_no_alternative_lies_on_the_day_of_another_date(team):
+    await team.book(start="2026-12-02T00:00", slots=24)
+    body = DESK | {"space_id": "berlin", "seat_id": "D1", "rrule": "FREQ=DAILY;COUNT=3"}
+    clash = (await team.send("post", f"{SERIES}/preview", body))["items"][1]
+    assert [place["starts_at"][:10] for place in clash["alternatives"]] == ["2026-12-02"]
+
+
 async def test_extension_after_an_early_end_replaces_the_cancelled_dates_but_keeps_a_single_gap(team):
     series = await team.book("bob", "vera", rrule="FREQ=WEEKLY;COUNT=4")
     await team.send(
@@ -208,6 +245,12 @@ async def test_extension_after_a_declined_move_continues_at_the_approved_day_and
     await team.mails()
     await team.send("post", f"{series}/decline", {}, "admin")
     await team.step(*EVERYONE)
+    await wait_until(team, "2026-12-01")
+    await team.wait(9 * 3600)
+    await team.send("post", f"{(await team.dates(series))[0]}/checkin")
+    views = await team.get(series), *(await team.get(SERIES))["items"]
+    assert [view["rrule"] for view in views] == ["FREQ=WEEKLY;BYDAY=TU;UNTIL=20261208"] * 2
+    team.tokens["admin"] = await team.node.admin()
     await team.send("post", f"{series}/extend", {"until": "2026-12-19"})
     await team.mails()
     await team.send("post", f"{series}/approve", {}, "admin")

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from deskraft.node.delivery.mail.address_confirmation import RefusalLinks
+from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS
 from scripts.tools.small_limits import limited
 from tests.api.conftest import SECRET
 from tests.api.test_front_desk import BOOKINGS
@@ -173,13 +174,29 @@ async def test_series_is_moved_restored_extended_and_ended_over_months(team):
     await team.step("alice", "vera")
 
 
-async def test_series_whose_rule_has_no_template_is_mailed_date_by_date(team):
-    series = await team.book("bob", "vera", rrule="FREQ=MONTHLY;BYDAY=1TU,3TU;COUNT=13")
-    await team.step(*EVERYONE * 13)
-    assert not any("RRULE" in mail.event for mail in team.last.values())
+@pytest.mark.parametrize("days", ["BYDAY=1TU,3TU", "BYMONTHDAY=1,16"])
+async def test_series_without_template_is_mailed_date_by_date_to_members_and_once_to_a_guest(team, days):
+    series = await team.book("bob", "vera", rrule=f"FREQ=MONTHLY;{days};COUNT=13")
+    await team.step("vera", *["alice", "bob"] * 13)
+    assert [name for name in EVERYONE if "RRULE" in team.last[name].event] == ["vera"]
     await team.send("post", f"{series}/extend", {"until": "2027-06-20"})
     await team.step(*EVERYONE)
-    await team.send(
-        "post", f"{series}/cancel", {"from_booking_id": (await team.dates(series))[-2].rpartition("/")[2]}
-    )
-    await team.step(*EVERYONE * 2)
+    dates = await team.dates(series)
+    await team.send("post", f"{dates[1]}/cancel")
+    await team.step(*EVERYONE)
+    await team.send("post", f"{series}/restore", {"booking_id": dates[1].rpartition("/")[2]})
+    await team.step(*EVERYONE)
+    await team.send("post", f"{series}/move", {"date": "2026-12-03", "time": "14:00"})
+    await team.step("vera", *["alice", "bob"] * 14)
+    await team.send("post", f"{series}/cancel", {"from_booking_id": dates[-2].rpartition("/")[2]})
+    await team.step("vera", *["alice", "bob"] * 2)
+    assert "You have declined" in await (await team.node.client.post(team.link("vera"))).text()
+    await team.step("alice", "vera")
+
+
+async def test_series_without_template_cannot_multiply_the_emails_to_a_guest(team):
+    team.state.notifications.drop_settings(team.ids["alice"])
+    for hour in range(10, 12 + MAX_CODES_PER_ADDRESS):
+        await team.book("vera", start=f"2026-12-01T{hour}:00", rrule="FREQ=MONTHLY;BYMONTHDAY=1,2,3;COUNT=20")
+    await team.wait(3600)
+    assert await team.mails() == {"vera": MAX_CODES_PER_ADDRESS}

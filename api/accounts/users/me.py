@@ -277,7 +277,7 @@ async def _series(replica: Replica, user: User, bookings: Sequence[Booking]) -> 
     cursor = None
     while bookings:
         batch, cursor = await series_of_user(replica, user.id).page(EXPORT_SLICE, ALL_SERIES, cursor)
-        views += [record_view(series) for series in batch if begins_here(series)]
+        views += [record_view(replica.state, series) for series in batch if begins_here(series)]
         if cursor is None or (batch and batch[-1].created_at_ms < bookings[-1].created_at_ms):
             break
     return views[::-1]

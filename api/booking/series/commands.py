@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import date, datetime, time
 from typing import Annotated, NamedTuple
 
@@ -18,6 +18,7 @@ from deskraft.api.core.local_time import cell_of_instant, grid_for, parse_date, 
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.bodies import Body, Name
 from deskraft.statemachine.booking.approval.held_places import place_of
+from deskraft.statemachine.booking.bookings.history import placing_step
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat
 from deskraft.statemachine.booking.moves.model import MoveBooking, at_its_time
 from deskraft.statemachine.booking.series.extension import room_for_dates
@@ -104,12 +105,21 @@ def new_dates(
     slots: int,
     cells: Sequence[int],
     exceptions: Exceptions,
+    taken: Collection[date] = (),
 ) -> tuple[tuple[BookSeat, ...], tuple[int, ...]]:
-    """Return the requests for dates that start at `cells`, and their days as ordinals."""
+    """Return the requests for dates that start at `cells`, and their days as ordinals. The series already has the days in `taken`."""
     usual = [Target(local_start(space, cell)[0], seat_id, cell) for cell in cells]
     targets = list(filter(None, _with_exceptions(usual, exceptions)))
-    items = (booking_command(context, space, target.seat_id, target.start_cell, slots) for target in targets)
+    items = [booking_command(context, space, target.seat_id, target.start_cell, slots) for target in targets]
+    if len({local_start(space, item.start_cell)[0] for item in items}.difference(taken)) < len(items):
+        raise ApiError("series-day-taken")
     return tuple(items), tuple(target.day.toordinal() for target in targets)
+
+
+def taken_days(state: State, series: Series) -> set[date]:
+    """Return the local days on which the live dates of a series start. A series has at most one date a day."""
+    dates = (booking for booking in dates_of(state, series) if booking.status in LIVE)
+    return {local_start(state.spaces.by_id[booking.space_id], booking.start_cell)[0] for booking in dates}
 
 
 def plan_of(state: State, series: Series) -> SeriesPlan:
@@ -142,14 +152,22 @@ def _without_declined_move(state: State, series: Series, plan: SeriesPlan) -> Se
     """Return the plan, moved back to the last two dates if staff declined their move after the plan was stored."""
     dates = [booking for booking in dates_of(state, series) if booking.status in LIVE][-2:]
     if not dates or not all(
-        state.history_of(booking)[-1].kind == "change-declined"
-        and int(booking.revision.partition(".")[0]) > int(series.revision.partition(".")[0])
-        for booking in dates
+        step.kind == "change-declined"
+        and int(step.revision.partition(".")[0]) > int(series.revision.partition(".")[0])
+        for step in (placing_step(state, booking) for booking in dates)
     ):
         return plan
     last = dates[-1]
     day = local_start(state.spaces.by_id[last.space_id], last.start_cell)[0]
-    return _on_other_days(replace(plan, pattern=place_of(last)), _day_of(series, plan, last), day)
+    try:
+        return _on_other_days(replace(plan, pattern=place_of(last)), _day_of(series, plan, last), day)
+    except ApiError:  # The last date is an exception that the rule cannot follow.
+        return plan
+
+
+def rule_of(state: State, series: Series) -> str:
+    """Return the current rule of a series, which may be archived. A move that staff declined does not count."""
+    return plan_of(state, series).rule if series.dates and series.id in state.bookings.series else series.rule
 
 
 def _on_other_days(plan: SeriesPlan, old: date, new: date) -> SeriesPlan:
@@ -179,11 +197,13 @@ def extension(
     found = recurrence.continuation(
         rule, space, last, local_start(space, usual.start_cell)[1], until, now_ms // CELL_MS
     )
-    if not found.cells:
-        raise invalid("/until", f"adds no dates; the last date is {last}")
-    _require_room(state, series, now_ms, len(found.cells), "/until")
+    taken = taken_days(state, series)
+    cells = [cell for cell in found.cells if local_start(space, cell)[0] not in taken]
+    if not cells:
+        raise invalid("/until", f"adds no dates; the last date is {max(taken)}")
+    _require_room(state, series, now_ms, len(cells), "/until")
     slots = slots_of(usual.end_cell - usual.start_cell, space)
-    items, days = new_dates(context, space, usual.seat_id, slots, found.cells, exceptions)
+    items, days = new_dates(context, space, usual.seat_id, slots, cells, exceptions, taken)
     plan = replace(plan, rule=recurrence.text_of(rule, until))
     return ExtendSeries(series.id, plan, items, days, whole), found.passed_over
 
@@ -200,9 +220,11 @@ def restoration(context: RequestContext, state: State, series: Series, booking_i
     _require_room(state, series, context.services.replica.now_ms(), 1, "/booking_id")
     plan, space = plan_of(state, series), state.spaces.by_id[booking.space_id]
     slots = slots_of(booking.end_cell - booking.start_cell, space)
-    item = booking_command(context, space, booking.seat_id, booking.start_cell, slots)
+    items, _ = new_dates(
+        context, space, booking.seat_id, slots, (booking.start_cell,), (), taken_days(state, series)
+    )
     return ExtendSeries(
-        series.id, plan, (item,), (_day_of(series, plan, booking).toordinal(),), True, booking_id
+        series.id, plan, items, (_day_of(series, plan, booking).toordinal(),), True, booking_id
     )
 
 

@@ -202,6 +202,7 @@ ROUTES = Routes()
         *ATTENDEE_PROBLEMS,
         "nonexistent-time",
         "ambiguous-time",
+        "series-day-taken",
     ),
     example={
         "space_id": "hq",
@@ -286,7 +287,13 @@ def _planned_view(
     "Preview a series",
     {200: SeriesPreviewView},
     body=SeriesBody,
-    problems=(*FOR_OTHERS_PROBLEMS, "unknown-space", "nonexistent-time", "ambiguous-time"),
+    problems=(
+        *FOR_OTHERS_PROBLEMS,
+        "unknown-space",
+        "nonexistent-time",
+        "ambiguous-time",
+        "series-day-taken",
+    ),
     example={
         "space_id": "hq",
         "seat_id": "A1",
@@ -318,13 +325,19 @@ def _preview_response(
     state: State,
     rows: Iterable[tuple[date, BookSeat, ItemResult]],
     passed_over: Iterable[date] = (),
+    taken: Iterable[date] = (),
 ) -> web.Response:
-    items = []
+    """Return the preview. It offers no alternative on the day of another row, or on a day in `taken`."""
+    items, rows = [], list(rows)
+    days = {*taken, *(day for day, _, _ in rows)}
     for day, want, result in rows:
-        zone = zone_of(state.spaces.by_id[want.space_id].timezone)
+        space = state.spaces.by_id[want.space_id]
+        zone, others = zone_of(space.timezone), days - {day}
+        places = [
+            place for place in result.alternatives if local_start(space, place.start_cell)[0] not in others
+        ]
         start, end = instant_of_cell(want.start_cell, zone), instant_of_cell(end_of(want), zone)
         booking_id = None if result.booking is None else result.booking.id
-        alternatives = views_of(result.alternatives, state)
         items.append(
             PreviewedDateView(
                 day.isoformat(),
@@ -333,7 +346,7 @@ def _preview_response(
                 end,
                 booking_id,
                 result.code,
-                alternatives,
+                views_of(places, state),
                 *limit_fields(result),
             )
         )
@@ -382,7 +395,13 @@ async def _read_managed(context: RequestContext) -> tuple[State, Series]:
     return state, series
 
 
-EXTEND_PROBLEMS = ("series-not-found", "booking-completed", "booking-cancelled", "booking-changed")
+EXTEND_PROBLEMS = (
+    "series-not-found",
+    "booking-completed",
+    "booking-cancelled",
+    "booking-changed",
+    "series-day-taken",
+)
 
 
 @ROUTES.post(
@@ -434,7 +453,7 @@ def _added_view(context: RequestContext, outcome: Outcome, passed_over: Iterable
     "Preview the extension of a series",
     {200: SeriesPreviewView},
     body=ExtendBody,
-    problems=("series-not-found", "booking-completed", "booking-cancelled", "off-grid"),
+    problems=("series-not-found", "booking-completed", "booking-cancelled", "off-grid", "series-day-taken"),
     example={"until": "2027-06-30"},
 )
 async def preview_extend(context: RequestContext, body: ExtendBody) -> web.Response:
@@ -443,8 +462,8 @@ async def preview_extend(context: RequestContext, body: ExtendBody) -> web.Respo
     command, passed_over, attendees = _extension(context, state, series, body)
     now_ms, user_id = context.services.replica.now_ms(), context.identity().user_id
     results = preview.of_new_dates(state, now_ms, user_id, series.user_id, command.items, attendees)
-    days = map(date.fromordinal, command.days)
-    return _preview_response(context, state, zip(days, command.items, results, strict=True), passed_over)
+    rows = zip(map(date.fromordinal, command.days), command.items, results, strict=True)
+    return _preview_response(context, state, rows, passed_over, commands.taken_days(state, series))
 
 
 @ROUTES.post(
@@ -532,7 +551,7 @@ async def _series_response(context: RequestContext, state: State) -> web.Respons
     now_ms = replica.now_ms()
     bookings = await find_bookings(replica, series.booking_ids)
     items = [booking_view(booking, state, status_at(booking, now_ms), user.id) for booking in bookings]
-    view = SeriesView(series.id, series.user_id, series.rule, items)
+    view = SeriesView(series.id, series.user_id, commands.rule_of(state, series), items)
     etag_inputs = [
         (
             item.revision,
@@ -578,15 +597,15 @@ async def mine(context: RequestContext, _: None) -> web.Response:
         fits,
         MAX_SCANNED_SERIES,
     )
-    items = [record_view(series) for series in page]
+    items = [record_view(state, series) for series in page]
     extra = [("Link", next_link(context, cursor))] if cursor else []
     return json_response(SeriesPageView(items, cursor), context.index, extra=extra)
 
 
-def record_view(series: Series) -> SeriesRecordView:
+def record_view(state: State, series: Series) -> SeriesRecordView:
     """Return the API view of a series, with booking ids instead of full bookings."""
     created_at = instant_of_ms(series.created_at_ms)
-    return SeriesRecordView(series.id, series.rule, created_at, list(series.booking_ids))
+    return SeriesRecordView(series.id, commands.rule_of(state, series), created_at, list(series.booking_ids))
 
 
 def _is_past(state: State, series: Series, now_ms: int) -> bool:

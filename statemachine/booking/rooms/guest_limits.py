@@ -1,7 +1,7 @@
 """Daily limits on emailing invitations to guests, whose addresses are unconfirmed.
 
 An invitation over a limit is withheld, and the attendee list shows that. From rules version 4 on, only invitations are limited,
-and a series counts as one invitation. The per-sender and per-network limits count distinct recipients. The counters are
+and a series is one invitation. The per-sender and per-network limits count distinct recipients. The counters are
 separate from those for confirmation codes, so that invitations cannot block a code or a password reset link.
 """
 
@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import is_staff
-from deskraft.statemachine.booking.rooms.invitations import singly_mailed_series
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.limits import (
     MAX_ADDRESSES_PER_DAY,
@@ -29,10 +28,6 @@ def count_invitation(
     """Count an invitation to a guest and return True, or return False if a daily limit forbids it."""
     context.work += 2 * MAIL_WORK
     mailbox = address_consent.mailbox_of(address)
-    series_id = singly_mailed_series(tables, booking)
-    series_key = series_id and address_consent.counter_key("series", series_id, mailbox)
-    if address_consent.counted(tables, series_key) is not None:
-        return True
     pair = address_consent.counter_key("guest", sender_id, mailbox)
     limits = {pair: MAX_CODES_PER_ADDRESS, f"guest {mailbox}": MAX_INVITATIONS_PER_MAILBOX}
     if address_consent.counted(tables, pair) is None:
@@ -42,7 +37,7 @@ def count_invitation(
         limits[network and f"guests {network}"] = MAX_CODES_PER_NETWORK
     if any(address_consent.spent_until_ms(tables, *limit, context.now_ms) for limit in limits.items()):
         return False
-    for key in (*limits, series_key):
+    for key in limits:
         address_consent.count_key(tables, key, context.now_ms)
     return True
 

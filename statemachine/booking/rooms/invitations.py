@@ -70,7 +70,7 @@ def has_no_template(tables: Tables, rule: str) -> bool:
 
 
 def singly_mailed_series(tables: Tables, booking: Booking) -> str:
-    """Return the id of the booking's series if its dates are separate calendar entries because of its rule, or ""."""
+    """Return the id of the booking's series if its rule makes its dates separate calendar entries for members, or ""."""
     series = tables.bookings.series_of(booking) if tables.version >= gates.SINGLE_DATES else None
     if series is None or not has_no_template(tables, series.rule):
         return ""
