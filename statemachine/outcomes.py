@@ -66,7 +66,6 @@ Code = Literal[
     "booking-completed",  # The booking has ended, so it cannot be cancelled.
     "booking-cancelled",  # The booking is cancelled, so it cannot be moved.
     "booking-begun",  # The booking has begun, so it cannot be moved.
-    "series-day-taken",  # The booking's series has another date on that day.
     "booking-not-begun",  # The booking has not begun, so it cannot be ended early.
     "booking-changed",  # The booking changed after the command was built; the node must rebuild the command.
     "booking-requested",  # The booking still awaits approval by staff.

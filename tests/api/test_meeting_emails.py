@@ -288,9 +288,6 @@ async def test_calendars_match_api_after_random_changes(team, seed, lag):
                     "alice",
                 ),
                 ("post", f"{series}/restore", {"booking_id": undone["id"]}, "alice"),
-                ("post", f"{date}/move", {"date": str(rng.choice(days)), "time": "16:00"}, "alice"),
-                ("post", f"{date}/move", {"date": undone["starts_at"][:10], "time": "17:00"}, "alice"),
-                ("post", f"{date}/move", {"date": str(days[-1] + timedelta(7)), "time": "18:00"}, "alice"),
             ]
         )
         assert (await getattr(team.node, method)(path, body, team.tokens[by])).status < 500

@@ -117,7 +117,7 @@ def new_dates(
 
 
 def taken_days(state: State, series: Series) -> set[date]:
-    """Return the local days on which the live dates of a series start. A series has at most one date a day."""
+    """Return the local days on which the live dates of a series start."""
     dates = (booking for booking in dates_of(state, series) if booking.status in LIVE)
     return {local_start(state.spaces.by_id[booking.space_id], booking.start_cell)[0] for booking in dates}
 

@@ -132,7 +132,7 @@ def _vevent(part: CalendarPart, parties: Parties, times: Sequence[str] = ()) -> 
 
 def _series_request(series: SeriesPart, parties: Parties) -> list[str]:
     by_day: dict[date, Occurrence] = {}
-    extra: dict[datetime, Occurrence] = {}  # Further dates on one day, which rules version 4 allowed.
+    extra: dict[datetime, Occurrence] = {}  # Further dates on the same day. Only an `RDATE` can hold them.
     dated = [
         (local_start(occurrence.part.booking, series.timezone), occurrence)
         for occurrence in series.occurrences

@@ -11,7 +11,6 @@ from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
-from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.rooms.model import (
     AttendeeAffected,
     BookRoom,
@@ -287,20 +286,3 @@ def test_rule_without_template_invites_members_to_single_dates_from_rules_versio
     events = (event for _, _, event in world.state.feed.after((0, 0), 1_000))
     recipients = [event.user_id for event in events if isinstance(event, InvitationDue)]
     assert sorted(recipients) == [""] + ["bob"] * expected
-
-
-@pytest.mark.parametrize(("version", "expected"), [(4, "ok"), (5, "series-day-taken")])
-def test_date_cannot_move_to_the_day_of_another_date_from_rules_version_5(
-    version: int, expected: str
-) -> None:
-    world = world_at(version)
-    grid = world.grid((OPEN_CELL, 14), (OPEN_CELL + CELLS_PER_DAY, 14))
-    dates = tuple(
-        world.booking(f"b{day}", start=FREE_CELL + day * CELLS_PER_DAY, grid=grid) for day in range(2)
-    )
-    send(world, BookSeries("s1", "FREQ=DAILY;COUNT=2", True, dates))
-    want = world.booking("b0", start=FREE_CELL + CELLS_PER_DAY + HOUR, grid=grid)
-
-    outcome = world.do(MoveBooking(world.state.bookings.by_id["b0"].revision, want), session="s-ann")
-
-    assert outcome.code == expected

@@ -8,7 +8,6 @@ from datetime import timedelta
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from deskraft.statemachine import gates
 from tests.api.invariants import manual
 from tests.api.invariants.machine import (
     Cause,
@@ -29,18 +28,6 @@ class Several(Machine):
     def prepare(self):
         super().prepare()
         self.series = {}  # Maps a series id to the ids of its bookings.
-
-    def refusals(self, wish):
-        """Add "series-day-taken" if a date moves to the day of another date of its series."""
-        found, old, model = super().refusals(wish), wish.old, self.model
-        if old is None or self.cluster.state.version < gates.ONE_DATE_A_DAY:
-            return found
-        approved, date_of = model.approved.get(old.id), model.spaces[wish.place.space].date_of
-        if approved and approved.seat == wish.place.seat and approved.covers(wish.place):
-            return found
-        dates = [model.bookings[name] for ids in self.series.values() if old.id in ids for name in ids]
-        days = {date_of(date.place.start) for date in dates if date.live} - {date_of(old.place.start)}
-        return found | {"series-day-taken"} if date_of(wish.place.start) in days else found
 
     def _grantable(self, wishes):
         """Return, for each booking request, whether it can be granted after the earlier grantable requests have been booked."""
