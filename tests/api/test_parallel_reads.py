@@ -7,6 +7,7 @@ from itertools import count
 from aiohttp.test_utils import TestClient
 
 from deskraft.api.app import SERVICES, build_app
+from deskraft.api.core.transport import request_budget
 from deskraft.api.core.transport.request_budget import ITERATION_SECONDS, RequestBudget
 from deskraft.node.raft.digest_history import DigestHistory
 from scripts.tools.benchmarks.worst import accounts, run
@@ -45,6 +46,8 @@ class CountingBudget(RequestBudget):
 
     async def count_iterations(self):
         for self.iteration in count():
+            if self._pause is not None:
+                self.now += ITERATION_SECONDS
             await asyncio.sleep(0)
 
 
@@ -59,6 +62,7 @@ async def test_parallel_calls_of_every_get_route_share_the_budget(replica, monke
         return replica.state.index
 
     monkeypatch.setattr(replica, "read_index", shared_read_index)
+    monkeypatch.setattr(request_budget, "_PAUSE_SECONDS", 0.0)
     patience = {"budget_seconds": PATIENCE_SECONDS, "request_seconds": PATIENCE_SECONDS}
     app = build_app(replica, accounts.SECRET, CONFIG, "n1", **patience)
     services = app[SERVICES]

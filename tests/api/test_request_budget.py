@@ -11,13 +11,23 @@ import pytest
 from deskraft.api.app import SERVICES
 from deskraft.api.core.routing.http_context import MIN_READ_SECONDS, HttpContext
 from deskraft.api.core.transport import request_budget
-from deskraft.api.core.transport.request_budget import ITERATION_SECONDS, OBSERVED_SECONDS, RequestBudget
+from deskraft.api.core.transport.request_budget import (
+    FLOOD_SHARE,
+    ITERATION_SECONDS,
+    OBSERVED_SECONDS,
+    RequestBudget,
+)
 from deskraft.node.raft.proposals import MIN_RETRY_SECONDS
 from deskraft.node.replica import OverloadedError
 from tests.api.conftest import expect_problem
 
 LONG = 6 * ITERATION_SECONDS
 SHORT = ITERATION_SECONDS / 100
+
+
+@pytest.fixture(autouse=True)
+def no_real_pauses(monkeypatch):
+    monkeypatch.setattr(request_budget, "_PAUSE_SECONDS", 0.0)
 
 
 @dataclass
@@ -71,6 +81,8 @@ class Loop:
     async def iterate(self, count):
         for _ in range(count):
             await asyncio.sleep(0)
+            if self.budget._pause is not None and not self.spent.get(self.iteration):
+                self.now += ITERATION_SECONDS / 5
             self.iteration += 1
 
     async def finish(self):
@@ -122,6 +134,20 @@ async def test_caller_with_long_steps_gets_no_more_time_than_caller_with_short_s
     own = [loop.send("ann", 0.001) for _ in range(200)]
     await loop.finish()
     assert own[-1].result() < 2.5 * 200 * 0.001
+
+
+@pytest.mark.parametrize("step", [0.001, LONG])
+async def test_flood_gets_only_its_share_of_an_otherwise_idle_node(step):
+    loop, count = Loop(), round(2 / step)
+    for _ in range(count):
+        loop.send("eve", step)
+    assert max(await loop.finish()) == pytest.approx(count * step / FLOOD_SHARE, rel=0.1)
+
+
+async def test_single_long_request_is_not_slowed():
+    loop = Loop()
+    loop.send("ann", *[LONG] * 20)
+    assert await loop.finish() == [pytest.approx(20 * LONG)]
 
 
 async def test_new_callers_in_every_iteration_do_not_starve_a_waiting_request():
