@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gzip
 import json
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
@@ -14,7 +15,7 @@ from aiohttp import ClientResponse, ClientSession, TCPConnector
 from yarl import URL
 
 from deskraft.api.app import SERVICES
-from deskraft.api.delivery.events import encoder
+from deskraft.api.delivery.events import batches, encoder
 from deskraft.api.delivery.events import hub as streams_module
 from deskraft.api.delivery.events import routes as events_module
 from deskraft.api.delivery.events.hub import EventHub
@@ -513,4 +514,34 @@ async def test_500_streams_receive_all_events_and_each_event_is_serialized_once(
             starts = [datetime.fromisoformat(each["data"]["places"][0]["starts_at"]) for each in events]
             assert starts == [datetime.fromisoformat(each["starts_at"]) for each in bookings]
         assert len(streams_of(node)) == 500
+        for answer in answers:
+            answer.close()
     assert len(made) == 5
+
+
+async def test_compressed_stream_equals_plain_stream_and_leaves_private_events_uncompressed(
+    node, monkeypatch
+):
+    monkeypatch.setattr(batches, "RUN_EVENTS", 3)
+    ann, bob, admin = await node.user("ann"), await node.user("bob"), await node.admin()
+    start = (await listen(node, ann)).last_id
+    for token in (ann, bob, bob, bob, ann, ann, bob):
+        await cancel(node, token, await book(node, token))
+    url, answers = node.client.make_url(STREAM), {}
+    async with ClientSession(auto_decompress=False) as session:
+        for name, token, coding in (
+            ("plain", ann, "identity"),
+            ("ann", ann, "gzip"),
+            ("admin", admin, "gzip"),
+        ):
+            headers = {"Authorization": f"Bearer {token}", "Accept-Encoding": coding, "Last-Event-ID": start}
+            answers[name] = await session.get(url, headers=headers)
+        await (await listen(node, ann, **{"Last-Event-ID": start})).types(14)
+        node.client.app[SERVICES].features[EventHub].close()
+        plain, packed, _ = [await answer.read() for answer in answers.values()]
+    assert [answer.headers.get("Content-Encoding") for answer in answers.values()] == [None, "gzip", None]
+    assert gzip.decompress(packed) == plain
+    messages = [message for message in plain.split(b"\n\n") if b"data: " in message]
+    private = [message for message in messages if b'"user_id"' in message]
+    assert (len(messages), len(private)) == (14, 6)
+    assert [message for message in messages if message in packed] == private

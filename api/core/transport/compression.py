@@ -1,4 +1,4 @@
-"""Gzip compression of responses, for endpoints that opt in (`Endpoint.compressed`).
+"""Gzip compression of responses, for endpoints that opt in (`Endpoint.compressed`). Event streams compress themselves.
 
 A response that contains a secret or reflects untrusted input is never compressed, because its length would leak the secret (BREACH).
 """

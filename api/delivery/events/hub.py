@@ -6,6 +6,7 @@ are sent.
 
 **Batches.** A write costs much more than an event in it, so a pass sends each stream its whole backlog in one write, within the
 limits of `_batch_limits`. The busier the node, the longer a pass takes, and the larger and cheaper the next batches become.
+`batches.py` encodes and compresses a batch.
 
 **Slow subscribers** are skipped while more than STREAM_BUFFER_BYTES are unsent, and disconnected after STALLED_SECONDS. They
 can resume from their position. A stream's memory is bounded by its buffer plus one batch.
@@ -23,18 +24,18 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import zlib
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Iterator
-from time import perf_counter
-
-from msgspec import structs
+from time import perf_counter, thread_time
 
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport.content import GZIP_HEAD, deflate, gzip_end
 from deskraft.api.core.views.hidden_zones import HiddenZones, spaces_with_hidden_zones
-from deskraft.api.delivery.events.encoder import EncodedEvent, EventEncoder, EventFilter
+from deskraft.api.delivery.events.batches import Batch
+from deskraft.api.delivery.events.encoder import EventEncoder, EventFilter
 from deskraft.node.delivery.cloudevents import place_text
 from deskraft.node.replica import Replica, UnavailableError
-from deskraft.statemachine.accounts.audit.model import ActNoted
 from deskraft.statemachine.event_log import BEGINNING, EventLog, EventPosition
 
 # Open event streams per node; further requests get 429. Reduced to five sixths of the connection limit if that is lower.
@@ -52,15 +53,13 @@ RETRY_MS = 1_000  # The reconnection delay sent to browsers in the SSE `retry` f
 # If the node has no leader or lags far behind for this long, it closes all streams so that clients reconnect elsewhere.
 LOST_SECONDS = 5.0
 TICK_SECONDS = 1.0
-# Streams served between yields. Kept low because a request needs about a dozen event loop iterations and waits for this many
-# writes in each.
-STREAMS_A_TURN = 25
-_TURN_SECONDS = 0.005  # The hub also yields after this long, because large batches take time to encode.
+# The hub yields after this much CPU time. A request needs about a dozen event loop iterations and waits for one turn in each, so
+# turns begin short. They grow with the time that the pass has taken, so that the streams of a busy node do not fall behind.
+_SHORTEST_TURN_SECONDS, _LONGEST_TURN_SECONDS = 0.001, 0.02
+_TURN_PART_OF_PASS = 0.04
 # The longest sleep between two passes. An event's worst-case delay is two passes plus this sleep.
 _REST_SECONDS = 0.2
 _RESTS_A_PASS = 4  # Once all streams are up to date, the sleep is this many times as long as the pass.
-
-_Audience = tuple[EventFilter, frozenset[tuple[str, str]] | None]  # A view, and the zones hidden from it.
 
 log = logging.getLogger("deskraft.api")
 
@@ -72,9 +71,11 @@ class Stream:
         "alive",
         "checked_at",
         "chunked",
+        "compressed",
+        "crc",
         "ended",
         "full_since",
-        "others_view",
+        "length",
         "place",
         "transport",
         "view",
@@ -89,21 +90,31 @@ class Stream:
         alive: Callable[[], bool],
         *,
         chunked: bool,
+        compressed: bool,
     ) -> None:
         self.transport = transport
         self.view = view
-        # The filter without the user id. Events about other users look the same to all subscribers, so their encoding can be shared.
-        self.others_view = structs.replace(view, user_id="") if view.user_id else view
         self.place = place
         self.alive = alive
         self.chunked = chunked  # False for HTTP/1.0, which has no chunked transfer encoding.
+        self.compressed = compressed  # True if the response is one gzip member.
+        self.crc = self.length = 0  # Of the text so far, for the end of the gzip member.
         self.ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.written_at = 0.0
         self.checked_at = 0.0  # Event loop time of the last periodic `alive` check.
         self.full_since = 0.0  # Event loop time at which the write buffer filled up; 0 if it is not full.
 
-    def write(self, message: bytes, now: float) -> None:
-        """Write the message to the transport, framed as one HTTP chunk if the response is chunked (RFC 9112, 7.1)."""
+    def encode(self, text: bytes, deflated: bytes = b"") -> bytes:
+        """Return the next part of the response body. In a gzip stream, `text` is stored uncompressed unless `deflated` is given."""
+        if not self.compressed:
+            return text
+        head = b"" if self.length else GZIP_HEAD
+        self.crc, self.length = zlib.crc32(text, self.crc), self.length + len(text)
+        return head + (deflated or deflate(text, 0))
+
+    def write(self, text: bytes, now: float, deflated: bytes = b"") -> None:
+        """Write the text to the transport, framed as one HTTP chunk if the response is chunked (RFC 9112, 7.1)."""
+        message = self.encode(text, deflated)
         self.transport.write(b"%x\r\n%s\r\n" % (len(message), message) if self.chunked else message)
         self.written_at = now
 
@@ -111,46 +122,6 @@ class Stream:
         """Signal the response body generator to finish."""
         if not self.ended.done():
             self.ended.set_result(None)
-
-
-class _Batch:
-    """A batch of consecutive events, with the users, groups and spaces that they concern."""
-
-    __slots__ = ("_shared", "about_everybody", "encoded_events", "groups", "spaces", "users")
-
-    def __init__(self, encoded_events: list[EncodedEvent]) -> None:
-        self.encoded_events = encoded_events
-        # The numbers of the events that concern each user and each group.
-        self.users: dict[str, list[int]] = {}
-        self.groups: dict[str, list[int]] = {}
-        for number, encoded in enumerate(encoded_events):
-            for user_id in encoded.public_event.users:
-                self.users.setdefault(user_id, []).append(number)
-            if group_id := encoded.public_event.group_id:
-                self.groups.setdefault(group_id, []).append(number)
-        self._shared: dict[_Audience, tuple[list[bytes], bytes]] = {}
-        self.spaces = {space for encoded in encoded_events for space in encoded.public_event.spaces}
-        # Cluster-wide actions (logging out all users, removing an SSO provider, requiring a second factor) name no user but can
-        # revoke any stream.
-        self.about_everybody = any(isinstance(encoded.event, ActNoted) for encoded in encoded_events)
-
-    def text(self, stream: Stream, group_ids: tuple[str, ...], hidden: HiddenZones | None) -> bytes:
-        """Return the messages for a stream. Only the events about its user or the user's groups are encoded for it alone."""
-        view, events = stream.others_view, self.encoded_events
-        audience = (view, None if hidden is None else hidden.zones)
-        if (shared := self._shared.get(audience)) is None:
-            messages = [encoded.message(view, hidden) for encoded in events]
-            shared = self._shared[audience] = (messages, b"".join(messages))
-        view, own = stream.view, self.users.get(stream.view.user_id, [])
-        if group_ids:
-            view = structs.replace(view, group_ids=group_ids)
-            own = own + [number for group_id in group_ids for number in self.groups[group_id]]
-        if not own:
-            return shared[1]
-        messages = shared[0].copy()
-        for number in own:
-            messages[number] = events[number].message(view, hidden)
-        return b"".join(messages)
 
 
 def _batch_limits(streams: list[Stream]) -> dict[EventPosition, int]:
@@ -213,16 +184,18 @@ class EventHub:
         self._by_user.setdefault(stream.view.user_id, {})[stream] = None
         try:
             stream.written_at = stream.checked_at = asyncio.get_running_loop().time()
-            yield first  # Yielding also flushes the response headers, which must precede the hub's writes.
+            # Yielding also flushes the response headers, which must precede the hub's writes.
+            yield stream.encode(first)
             if self._pump is None or self._pump.done():
                 self._pump = asyncio.create_task(self._run(), name="event streams")
-            if not stream.alive():
-                return
-            if stream.place < here(self._replica.state.feed):
-                self._somebody_is_behind.set()
-            await stream.ended
+            if stream.alive():
+                if stream.place < here(self._replica.state.feed):
+                    self._somebody_is_behind.set()
+                await stream.ended
         finally:
             self._purge(stream)
+        if stream.compressed:
+            yield gzip_end(stream.crc, stream.length)
 
     def close(self) -> None:
         """End all open streams and reject new ones."""
@@ -278,14 +251,15 @@ class EventHub:
 
     async def _pass(self, until: EventPosition | None, now: float) -> bool:
         """Send at most one batch to every stream. Return whether any stream has not yet reached `until`."""
-        streams = list(self._open)
+        streams = [stream for streams in self._by_user.values() for stream in streams]
         limits = _batch_limits(streams)
-        batches: dict[EventPosition, _Batch] = {}
-        behind, yield_at = False, perf_counter() + _TURN_SECONDS
-        for number, stream in enumerate(streams, 1):
-            if number % STREAMS_A_TURN == 0 or perf_counter() >= yield_at:
+        batches: dict[EventPosition, Batch] = {}
+        behind, began, yield_at = False, perf_counter(), thread_time() + _SHORTEST_TURN_SECONDS
+        for stream in streams:
+            if thread_time() >= yield_at:
                 await asyncio.sleep(0)
-                yield_at = perf_counter() + _TURN_SECONDS
+                turn_seconds = _SHORTEST_TURN_SECONDS + (perf_counter() - began) * _TURN_PART_OF_PASS
+                yield_at = thread_time() + min(turn_seconds, _LONGEST_TURN_SECONDS)
             if stream in self._open:
                 try:
                     behind |= self._serve(stream, until, now, batches, limits[stream.place])
@@ -299,7 +273,7 @@ class EventHub:
         stream: Stream,
         until: EventPosition | None,
         now: float,
-        batches: dict[EventPosition, _Batch],
+        batches: dict[EventPosition, Batch],
         limit: int,
     ) -> bool:
         if stream.transport.is_closing():
@@ -328,7 +302,7 @@ class EventHub:
         batch = batches.get(place)
         if batch is None:
             encoded_events = self.encoder.after(feed, place, limit)
-            batch = batches[place] = _Batch([encoded for encoded in encoded_events if encoded.place <= until])
+            batch = batches[place] = Batch([encoded for encoded in encoded_events if encoded.place <= until])
         state = self._replica.state
         user_id = stream.view.user_id
         group_ids = tuple(filter(batch.groups.get, state.accounts.groups_of(user_id))) if batch.groups else ()
@@ -336,10 +310,11 @@ class EventHub:
             stream.end()
             return False
         hiding = spaces_with_hidden_zones(state, batch.spaces)
-        chunk = batch.text(stream, group_ids, HiddenZones(state, user_id, hiding) if hiding else None)
+        hidden = HiddenZones(state, user_id, hiding) if hiding else None
+        messages = batch.messages(stream.view, group_ids, hidden)
         stream.place = batch.encoded_events[-1].place
-        if chunk:
-            stream.write(chunk, now)
+        if messages.text:
+            stream.write(messages.text, now, messages.deflated if stream.compressed else b"")
         return stream.place < until
 
     def _check_slow(self, stream: Stream, now: float) -> None:

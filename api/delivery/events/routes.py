@@ -18,6 +18,7 @@ from deskraft.api.auth.tokens import Identity
 from deskraft.api.core.problems import ApiError, parameter_error
 from deskraft.api.core.routing.endpoint import LIMIT, Parameter
 from deskraft.api.core.routing.routes import Routes
+from deskraft.api.core.transport.compression import takes_gzip
 from deskraft.api.core.transport.responses import INDEX_HEADER, content_response, raw_json_response
 from deskraft.api.core.views.hidden_zones import HiddenZones, spaces_with_hidden_zones
 from deskraft.api.core.views.serializers import staff_of
@@ -41,6 +42,7 @@ MAX_FILTER_CHARACTERS = 1_000
 # Each open stream keeps its response in memory, so all streams copy these headers and share the strings.
 _HEADERS = content_response(b"", MEDIA_TYPE, 0, extra=(("X-Accel-Buffering", "no"),)).headers
 _HEADERS["Cache-Control"] = "no-store"
+_HEADERS["Vary"] = "Accept-Encoding"
 
 
 ROUTES = Routes()
@@ -179,6 +181,9 @@ def _stream(
     services.features[EventHub].admit(view.user_id)
     response = web.Response(body=b"", headers=_HEADERS.copy())
     response.headers[INDEX_HEADER] = str(context.index)
+    # Administrators and staff see other people's events in full, and those are never compressed.
+    if compressed := takes_gzip(request) and not (view.administrator or view.staff_of):
+        response.headers["Content-Encoding"] = "gzip"
     if request.method == "HEAD":
         return response
     transport = request.transport
@@ -187,7 +192,7 @@ def _stream(
     start, first = first_message(place, state.feed)
     alive = _Permission(services.replica, identity, view)
     chunked = request.version >= HttpVersion11
-    stream = Stream(transport, view, start, alive, chunked=chunked)
+    stream = Stream(transport, view, start, alive, chunked=chunked, compressed=compressed)
     response.body = services.features[EventHub].body(stream, first)
     return response
 

@@ -10,9 +10,11 @@ import multiprocessing
 import re
 import ssl
 import time
+import zlib
 from argparse import Namespace
 from datetime import datetime, timedelta
 from functools import lru_cache
+from itertools import count
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
@@ -43,6 +45,9 @@ PAST_DAYS = 360
 PAST_PEOPLE = 30  # Number of users with a booking on each of the PAST_DAYS.
 TLS = {"cert_file": "certs/{id}.pem", "key_file": "certs/{id}.key", "mode": "accept"}
 QUIET_SECONDS = 1.0  # The streams have delivered their backlog once no event has arrived for this long.
+DECODED_EVERY = 13
+MIN_RECEIVED_BYTES = 2_000  # More than the headers and heartbeats of a run.
+_CHUNK = re.compile(rb"([0-9a-f]+)\r\n")
 _TIME = re.compile(rb'"time":"([^"]+)"')
 
 
@@ -54,20 +59,35 @@ def _unix_seconds(instant: bytes) -> float:
 class LagListener(Listener):
     """A stream listener that measures the longest time from an event's log entry to its arrival.
 
-    It parses only the first event of each read, which is the oldest. Parsing all would take CPU from the nodes, and the `streams`
-    benchmark already checks them.
+    It accepts gzip, as a browser does. Only one listener in DECODED_EVERY decompresses its stream, and parses the first event of
+    each chunk, which is the oldest. Decoding all would take half a core from the nodes, and the `streams` benchmark checks them.
     """
 
     lag_seconds = 0.0
+    received_bytes = 0
     lost = False
+    _numbers = count()
+
+    def __init__(self, request: bytes) -> None:
+        super().__init__(request.replace(b"\r\n\r\n", b"\r\nAccept-Encoding: gzip\r\n\r\n"))
+        self._decodes = next(self._numbers) % DECODED_EVERY == 0
+        self._inflater = zlib.decompressobj(16 + zlib.MAX_WBITS)
 
     def data_received(self, data: bytes) -> None:
-        """Update `lag_seconds`, and set `last_at` to the Unix time, if the data contains an event."""
+        """Decode the complete chunks. For each that has an event, update `lag_seconds`, and set `last_at` to the Unix time."""
+        self.received_bytes += len(data)
+        if self.opened.done() and not self._decodes:
+            return
+        data = self._rest + data
         if not self.opened.done():
-            super().data_received(data)
-        elif match := _TIME.search(data):
-            self.last_at = time.time()
-            self.lag_seconds = max(self.lag_seconds, self.last_at - _unix_seconds(match[1]))
+            head, _, data = data.partition(b"\r\n\r\n")
+            self.opened.set_result(head.split(b"\r\n", 1)[0])
+        while (chunk := _CHUNK.match(data)) and (end := chunk.end() + int(chunk[1], 16)) + 2 <= len(data):
+            if match := _TIME.search(self._inflater.decompress(data[chunk.end() : end])):
+                self.last_at = time.time()
+                self.lag_seconds = max(self.lag_seconds, self.last_at - _unix_seconds(match[1]))
+            data = data[end + 2 :]
+        self._rest = data
 
     def connection_lost(self, error: Exception | None) -> None:
         """Record that the stream has ended."""
@@ -84,9 +104,9 @@ def _listen(addresses: list[tuple[str, int]], tokens: list[str], ca_file: Path, 
     async def listen() -> None:
         tls, streams = ssl.create_default_context(cafile=ca_file), []
         for number, (host, port) in enumerate(addresses):
-            count = len(range(number, STREAMS, len(addresses)))
+            streams_here = len(range(number, STREAMS, len(addresses)))
             streams += await open_streams(
-                f"{host}:{port}", count, lambda at: tokens[at % len(tokens)], make=LagListener, tls=tls
+                f"{host}:{port}", streams_here, lambda at: tokens[at % len(tokens)], make=LagListener, tls=tls
             )
         pipe.send([f"a stream was not opened: {each!r}" for each in streams if isinstance(each, bytes)])
         listeners = [stream for stream in streams if isinstance(stream, LagListener)]
@@ -94,11 +114,13 @@ def _listen(addresses: list[tuple[str, int]], tokens: list[str], ca_file: Path, 
             await asyncio.to_thread(pipe.recv)
             while (left := max(listener.last_at for listener in listeners) + QUIET_SECONDS - time.time()) > 0:  # noqa: ASYNC110 - waits for silence
                 await asyncio.sleep(left)
-            silent = sum(listener.lost or not listener.lag_seconds for listener in listeners)
+            silent = sum(
+                listener.lost or listener.received_bytes < MIN_RECEIVED_BYTES for listener in listeners
+            )
             failures = [f"{silent} streams were closed or got nothing"] if silent else []
             pipe.send((failures, max(listener.lag_seconds for listener in listeners)))
             for listener in listeners:
-                listener.lag_seconds = 0.0
+                listener.lag_seconds, listener.received_bytes = 0.0, 0
 
     uvloop.run(listen())
 
