@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
 from deskraft.node.raft import messages as m
+from deskraft.node.raft import refusals
 from deskraft.node.raft.effects import CommandResult, Fail
 from deskraft.node.raft.refusals import DEADLINE_SLACK_MS, PendingResults
 from deskraft.statemachine.accounts.groups.model import PutGroup
@@ -14,6 +17,8 @@ from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command, Envelope, encode_envelope
 from scripts.tools.members.harness import Table, real_clock_afterwards
+from scripts.tools.members.virtual import ViolationError
+from scripts.tools.simulator.workloads.clients import Clients, Operation
 
 __all__ = ["real_clock_afterwards"]
 
@@ -53,7 +58,8 @@ def promote_ann(table: Table) -> None:
     assert result(table, "n1", 99) == "ok"
 
 
-def test_refusal_of_resent_command_is_reported_as_unknown(table: Table) -> None:
+def resend_around_promotion(table: Table) -> str:
+    """Let n2 send Ann's command before and after she is promoted, and return the result that she gets."""
     table.hold = lambda _a, b, message: b == "n2" and isinstance(message, m.AppendEntries)
     send(table, "n2", 50, TEAM, "ann")
     table.run(0.02)
@@ -62,9 +68,22 @@ def test_refusal_of_resent_command_is_reported_as_unknown(table: Table) -> None:
     table.held.clear()
     table.connect("n2")
     table.hold = lambda *_: False
-    assert result(table, "n2", 50) == "unknown"
+    reported = result(table, "n2", 50)
     table.run(1.0)
     assert "team" in table.core("n1").state.accounts.groups, "the second copy succeeds"
+    return reported
+
+
+def test_refusal_of_resent_command_is_reported_as_unknown(table: Table) -> None:
+    assert resend_around_promotion(table) == "unknown"
+
+
+def test_simulator_notices_a_node_that_reports_such_a_refusal(table: Table, monkeypatch) -> None:
+    monkeypatch.setattr(refusals, "PROVISIONAL", frozenset())
+    assert resend_around_promotion(table) == "forbidden"
+    operation = Operation("k1", "group", TEAM, 0.0, outcome=table.nodes["n2"].answers[50], scope="ann")
+    with pytest.raises(ViolationError, match="k1 was refused with forbidden, and then got ok"):
+        Clients.settle_refusals(SimpleNamespace(operations=[operation]), table.core("n1").state)
 
 
 def test_attempt_that_arrives_after_its_refused_retry_is_not_logged(table: Table) -> None:
