@@ -182,7 +182,8 @@ class _Round:
             self.seen["silent"] += 1
             return
         stale = "consistency=stale" in path
-        if response.status == 503 and not stale:
+        # One account sends 200 reads a second to a node that has just resumed, so any read may be shed.
+        if response.status == 429 or (response.status == 503 and not stale):
             self.seen["refused"] += 1
             return
         if stale and response.index < self.index:
