@@ -7,6 +7,7 @@ import json
 import shutil
 import subprocess
 import sys
+import zlib
 from contextlib import closing, suppress
 from itertools import count
 from pathlib import Path
@@ -84,10 +85,15 @@ async def test_lost_repeated_or_reordered_stream_events_are_detected(second: tup
 
 async def test_stream_lag_is_the_age_of_the_oldest_event_on_arrival(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(heavy, "time", SimpleNamespace(time=lambda: 10.0))
-    listener = heavy.LagListener(b"")
+    monkeypatch.setattr(heavy, "DECODED_EVERY", 1)
+    listener, packer = heavy.LagListener(b""), zlib.compressobj(wbits=16 + zlib.MAX_WBITS)
     listener.data_received(b"HTTP/1.1 200 OK\r\n\r\n")
     for seconds in ((b"06.500", b"09.000"), (b"09.900",), ()):
-        listener.data_received(b"".join(b'data: {"time":"1970-01-01T00:00:%sZ"}\n\n' % at for at in seconds))
+        text = b"".join(b'data: {"time":"1970-01-01T00:00:%sZ"}\n\n' % at for at in seconds)
+        packed = packer.compress(text) + packer.flush(zlib.Z_SYNC_FLUSH)
+        chunk = b"%x\r\n%s\r\n" % (len(packed), packed)
+        listener.data_received(chunk[:9])
+        listener.data_received(chunk[9:])
     assert listener.lag_seconds == 3.5
 
 
