@@ -24,7 +24,7 @@ from deskraft.api.booking.bookings.attending import attended_by
 from deskraft.api.booking.bookings.history import ALL_BOOKINGS, ALL_SERIES, bookings_of_user, series_of_user
 from deskraft.api.booking.moves import history_entry_view
 from deskraft.api.booking.passes.views import passes_of
-from deskraft.api.booking.series.routes import record_view
+from deskraft.api.booking.series.reads import record_view
 from deskraft.api.booking.waitlist import waiting_view
 from deskraft.api.core.json_encoding import pre_encoded
 from deskraft.api.core.local_time import instant_of_cell, instant_of_ms, zone_of

@@ -24,7 +24,7 @@ from deskraft.statemachine.booking.moves.model import MoveBooking, at_its_time
 from deskraft.statemachine.booking.series.extension import room_for_dates
 from deskraft.statemachine.booking.series.model import ExtendSeries, MoveSeries, Series, SeriesPlan
 from deskraft.statemachine.booking.series.plans import dates_of, dates_until_end
-from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
+from deskraft.statemachine.limits import MAX_INVITED_AT_ONCE, MAX_SERIES_BOOKINGS
 from deskraft.statemachine.record import CELL_MS, CELL_SECONDS
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
@@ -295,3 +295,10 @@ def _move_to(state: State, space: Space, booking: Booking, target: Target, slots
     slots = slots or slots_of(booking.end_cell - booking.start_cell, space)
     grid = grid_for(space, cell, slots, state.spaces.rules.get(space.id))
     return MoveBooking(booking.revision, BookSeat(booking.id, space.id, seat_id, cell, slots, grid))
+
+
+def require_few_attendees(attendees: int, days: int) -> None:
+    """Raise `ApiError` if one command would send too many invitations."""
+    if attendees * days > MAX_INVITED_AT_ONCE:
+        reason = f"must have at most {MAX_INVITED_AT_ONCE // days} attendees in a series of {days} days"
+        raise ApiError("invalid-body", errors=[("/attendees", reason)])
