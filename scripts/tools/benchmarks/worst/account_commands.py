@@ -190,8 +190,13 @@ def _import_people(office: Office) -> Command:
     groups = tuple(sorted(office.groups[2 : 2 + limits.MAX_GROUPS_PER_USER]))
     domain = "@example.com" if office.state.version >= SINCE["NewPerson.address"] else ""
     listing = Listing("id", "", groups, True) if office.state.version >= SINCE["Listing"] else None
+    # Rows beyond the room for addresses have none, because one refused row would stop the import early.
+    room = limits.MAX_NOTIFICATIONS - len(office.state.notifications.settings)
     people = [
-        NewPerson(name, name, name, groups, True, name, domain and name + domain, listing) for name in names
+        NewPerson(
+            name, name, name, groups, True, name, name + domain if domain and at < room else "", listing
+        )
+        for at, name in enumerate(names)
     ]
     # The first rows rename, regroup and block people who have sessions and wait for seats.
     existing = (REGULAR, MEMBER, *office.people[1:])[: min(limits.MAX_IMPORTED_UPDATES, len(people) // 2)]
