@@ -21,7 +21,7 @@ GOAL_CASES = (*OFFICE_CASES, "streams", "links", "failover")
 CASES = (*HTTP_CASES, *GOAL_CASES, *HISTORY_CASES, "worst")
 WORST_SIZES = ("usual", "tenfold", "limits")
 # The cases published in docs/operating/performance.md.
-RECORDED_CASES = (*HTTP_CASES, "office", "heavy", "rush")
+RECORDED_CASES = (*HTTP_CASES, "office", "heavy", "flood", "rush")
 DEFAULT_CASES = (*HTTP_CASES, "office", "failover", "growth", "worst")
 BESIDE_PAIRED = (*OFFICE_CASES, "failover", *HISTORY_CASES, "worst")
 STORES = ("postgres", "etcd", "rqlite")
@@ -278,14 +278,11 @@ def main() -> NoReturn:
         print("scripts/bench: Linux is needed: the nodes' CPU time is read from /proc", file=sys.stderr)
         sys.exit(2)
     try:
-        if "page" in chosen.case:
-            ensure_program("chromium", "the case page")
         if "etcd" in chosen.peers:
             ensure_program("etcd", "the peer etcd", "etcd-server")
         if "postgres" in chosen.peers and postgres_programs() is None:
             ensure_program("pg_ctlcluster", "the peer postgres", "postgresql")
-        # Playwright and asyncpg are part of the "test" extra.
-        python = ensure(frozenset({"test"} if "page" in chosen.case or chosen.paired else ()))
+        python = ensure(frozenset({"test"} if chosen.paired else ()))  # The "test" extra has asyncpg.
     except SetupError as error:
         print(f"scripts/bench: {error}", file=sys.stderr)
         sys.exit(2)

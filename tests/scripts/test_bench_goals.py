@@ -40,6 +40,17 @@ def test_every_performance_goal_has_benchmark_case() -> None:
     assert set(benchmark.GOAL_CASES) <= set(map(table.case_of, table.GOALS)) <= set(benchmark.CASES)
 
 
+def test_lead_over_the_best_peer_is_the_ratio_of_the_published_medians() -> None:
+    rates = {
+        OURS: [1000, 1500, 2000],
+        "postgres": [1250, 1000, 1300],
+        "etcd": [700] * 3,
+        CONSTANT: [9000] * 3,
+    }
+    series = [Series("book", system, each, [1] * 3, [1] * 3) for system, each in rates.items()]
+    assert table.figures_of([], series)["book.lead"] == 1500 / 1250
+
+
 def test_saving_benchmark_run_replaces_previous_results(tmp_path: Path) -> None:
     for name in (recorded.PAGE, recorded.RESULTS):
         (tmp_path / name).parent.mkdir()

@@ -24,7 +24,7 @@ RESULTS, CHART, PAGE = "results/performance.json", "results/performance.svg", "o
 CASES = ("book", "availability", "history", "mix")
 NOTHING = "Not measured."
 # The tables name a release by its version when `--against` gave its commit.
-RELEASE_VERSIONS = {"3f75b89d": "0.3.0"}
+RELEASE_VERSIONS = {"3f75b89d": "0.3.0", "9ba04774": "0.4.0"}
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
@@ -69,6 +69,7 @@ def drawn(docs: Path = DOCS) -> dict[Path, str]:
     picture = f"![Requests per second for each system; the table has the figures](../{CHART})"
     blocks = {
         "run": _method(run),
+        "steady": _steady(run),
         "office": _office(run),
         "demanding": _figures(run, set(RECORDED_CASES) - {"office", *CASES}),
         "peers": f"{picture}\n\n{_side_by_side(run)}",
@@ -98,15 +99,30 @@ def _figures(run: Run, cases: set[str]) -> str:
     return _table(("Case", "Figure", "Measured", "Target"), rows)
 
 
-def _office(run: Run) -> str:
+def _builds(run: Run) -> dict[str, str]:
+    """Return the name of each build that ran the office, keyed by the prefix of its figures."""
     commits = [run.commit, *re.findall(r"--against (\S+)", run.arguments)]
+    names = (RELEASE_VERSIONS.get(commit, commit) for commit in commits)
+    return dict(zip(("office", "office.against"), names, strict=False))
+
+
+def _steady(run: Run) -> str:
+    rows = [
+        (name, *(shown(run.figures[f"{prefix}.steady.{key}"]) for key in ("p50", "p99")))
+        for prefix, name in _builds(run).items()
+        if f"{prefix}.steady.p99" in run.figures
+    ]
+    return _table(("Build", "Median", "p99"), rows)
+
+
+def _office(run: Run) -> str:
     rows = [
         (
-            RELEASE_VERSIONS.get(commit, commit),
+            name,
             f"{seats:,}",
             *(shown(run.figures[f"{prefix}.{seats}.{key}"]) for key in ("rate", "cpu", *OFFICE_CALLS)),
         )
-        for prefix, commit in zip(("office", "office.against"), commits, strict=False)
+        for prefix, name in _builds(run).items()
         for seats in OFFICE_SEATS
     ]
     return _table(("Build", "Seats", "Requests/s", "CPU", *(f"p99 {call}" for call in OFFICE_CALLS)), rows)

@@ -117,6 +117,7 @@ def figures_of(http: list[Figures], series: list[Series]) -> dict[str, float]:
         beside = {each.system: each for each in series if each.case == ours.case}
         found[f"{ours.case}.rate"], found[f"{ours.case}.p99"] = median(ours.per_second), median(ours.p99_ms)
         found[f"{ours.case}.cpu"] = median(ratios(ours.cpu_ms, beside[CONSTANT].cpu_ms))
-        leads = [ratios(ours.per_second, beside[peer].per_second) for peer in STORES if peer in beside]
-        found[f"{ours.case}.lead"] = min((median(each) for each in leads if each), default=None)
+        # The lead is a ratio of the published medians, so that a reader can check it against the table.
+        best = max((median(beside[peer].per_second) for peer in STORES if peer in beside), default=0)
+        found[f"{ours.case}.lead"] = median(ours.per_second) / best if best else None
     return {key: value for key, value in found.items() if key in GOALS and value is not None}
