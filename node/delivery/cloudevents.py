@@ -19,7 +19,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from datetime import UTC, date, datetime
+from datetime import date
+from time import gmtime, strftime
 from typing import Any
 
 from msgspec import Struct
@@ -193,8 +194,8 @@ def place_from(text: str) -> EventPosition | None:
 
 def instant(at_ms: int) -> str:
     """Format Unix milliseconds as an RFC 3339 timestamp in UTC, with millisecond precision."""
-    moment = datetime.fromtimestamp(min(at_ms, _LATEST_MS) // 1000, UTC)
-    return f"{moment:%Y-%m-%dT%H:%M:%S}.{at_ms % 1000:03}Z"
+    moment = gmtime(min(at_ms, _LATEST_MS) // 1000)
+    return f"{strftime('%Y-%m-%dT%H:%M:%S', moment)}.{at_ms % 1000:03}Z"
 
 
 # --- bookings -------------------------------------------------------------------------------------------------

@@ -269,6 +269,30 @@ async def test_one_pass_sends_each_reader_its_own_view_of_a_whole_backlog(node: 
         assert [await reader.event() for _ in items] == items
 
 
+async def test_long_batch_is_encoded_over_several_event_loop_iterations(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ann = await node.user("ann")
+    start = node.replica.state.feed.last
+    for _ in range(10):
+        await cancel(node, ann, await book(node, ann))
+    monkeypatch.setattr(streams_module, "BATCH_EVENTS", 4)
+    monkeypatch.setattr(streams_module, "_SHORTEST_TURN_SECONDS", 0)
+    monkeypatch.setattr(streams_module, "_LONGEST_TURN_SECONDS", 0)
+    per_iteration = [0]
+
+    def counted(*arguments: Any) -> Any:
+        if not per_iteration[-1]:
+            asyncio.get_running_loop().call_soon(per_iteration.append, 0)
+        per_iteration[-1] += 1
+        return cloud_event(*arguments)
+
+    monkeypatch.setattr(encoder, "cloud_event", counted)
+    reader = await listen(node, None, Last_Event_ID=f"{start[0]}.{start[1]}")
+    assert len({(await reader.event())["id"] for _ in range(20)}) == 20
+    assert (sum(per_iteration), max(per_iteration)) == (20, 4)
+
+
 @pytest.mark.parametrize(
     ("live", "replaying", "live_limit", "replay_limit"),
     [(700, 1, 456, 456), (100, 500, 512, 40), (5_000, 5_000, 32, 32)],

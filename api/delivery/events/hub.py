@@ -138,6 +138,20 @@ def _batch_limits(streams: list[Stream]) -> dict[EventPosition, int]:
     }
 
 
+class _Turns:
+    """Divides one pass into turns, between which the event loop serves requests."""
+
+    def __init__(self) -> None:
+        self._began = perf_counter()
+        self.yield_at = thread_time() + _SHORTEST_TURN_SECONDS
+
+    async def wait_for_next(self) -> None:
+        """Yield to the event loop, and begin the next turn."""
+        await asyncio.sleep(0)
+        seconds = _SHORTEST_TURN_SECONDS + (perf_counter() - self._began) * _TURN_PART_OF_PASS
+        self.yield_at = thread_time() + min(seconds, _LONGEST_TURN_SECONDS)
+
+
 class EventHub:
     """Tracks this node's open event streams and runs the task that writes to them."""
 
@@ -254,19 +268,32 @@ class EventHub:
         streams = [stream for streams in self._by_user.values() for stream in streams]
         limits = _batch_limits(streams)
         batches: dict[EventPosition, Batch] = {}
-        behind, began, yield_at = False, perf_counter(), thread_time() + _SHORTEST_TURN_SECONDS
+        behind, turns = False, _Turns()
         for stream in streams:
-            if thread_time() >= yield_at:
-                await asyncio.sleep(0)
-                turn_seconds = _SHORTEST_TURN_SECONDS + (perf_counter() - began) * _TURN_PART_OF_PASS
-                yield_at = thread_time() + min(turn_seconds, _LONGEST_TURN_SECONDS)
-            if stream in self._open:
-                try:
-                    behind |= self._serve(stream, until, now, batches, limits[stream.place])
-                except Exception:
-                    log.exception("event=stream-failed")
-                    stream.end()
+            try:
+                limit = limits[stream.place]
+                if limit > BATCH_EVENTS and stream.place not in batches:
+                    await self._encode_ahead(stream, limit, turns)
+                if thread_time() >= turns.yield_at:
+                    await turns.wait_for_next()
+                if stream in self._open:
+                    behind |= self._serve(stream, until, now, batches, limit)
+            except Exception:
+                log.exception("event=stream-failed")
+                stream.end()
         return behind
+
+    async def _encode_ahead(self, stream: Stream, limit: int, turns: _Turns) -> None:
+        """Fill the encoder's cache with a long batch over several turns, because `_serve` cannot yield."""
+        feed, place = self._replica.state.feed, stream.place
+        if stream.transport.is_closing() or stream.transport.get_write_buffer_size() > STREAM_BUFFER_BYTES:
+            return
+        for _ in range(min(limit, feed.count_after(place)) // BATCH_EVENTS):
+            for encoded in self.encoder.after(feed, place, BATCH_EVENTS):
+                encoded.text(stream.view)
+                place = encoded.place
+            if thread_time() >= turns.yield_at:
+                await turns.wait_for_next()
 
     def _serve(
         self,
