@@ -48,9 +48,8 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import INVITATION_DUE
 
 QUEUE_WORK = 20  # Work units for merging one notice, or for checking one email's rate limit.
-CHANGE_WAIT_MS = (
-    1_000  # How long an email waits at a time for a pending change of a space, which may add to it.
-)
+# How long an email waits at a time for a pending change of a space, which may add to it.
+CHANGE_WAIT_MS = 1_000
 
 
 def start_series(
@@ -229,13 +228,9 @@ def queue_missed(tables: Tables, context: ApplyContext, user_id: str, most: int)
 
 def _is_reachable(tables: Tables, user_id: str) -> bool:
     settings, choices = tables.notifications.settings.get(user_id), tables.accounts.choices.get(user_id)
-    if (
-        tables.version >= gates.MEETING_RECIPIENTS
-        and settings is not None
-        and addresses.is_mailed(tables, settings)
-    ):
+    if settings is not None and (settings.confirmed or addresses.is_mailed(tables, settings)):
         return True
-    return (settings is not None and settings.confirmed) or (choices is not None and bool(choices.devices))
+    return choices is not None and bool(choices.devices)
 
 
 def _new_pending(tables: Tables, key: str, booking: Booking, attendee: Attendee) -> PendingInvitation:
