@@ -5,12 +5,13 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
-from deskraft.statemachine.accounts.sso.model import UnlinkIdentity
+from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
 from deskraft.statemachine.accounts.users.model import SetBlocked, SetRole
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, Invitations, Invitee, SetAttendees
 from deskraft.statemachine.booking.series.model import ChangeSeries
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.delivery.notifications.rules import addressee
+from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from tests.statemachine.test_meetings import VERA, emails, send, weekly_meeting
 from tests.statemachine.test_one_life import PROVIDER, Life
@@ -111,3 +112,23 @@ def test_an_import_leaves_a_confirmed_address_working_from_rules_version_5(
     assert life.do(UnlinkIdentity("ada", PROVIDER.id)).ok
     assert life.do(ImportPeople((NewPerson("unused", "ada", "ada", address="other@corp.example"),))).ok
     assert life.world.state.notifications.settings["ada"].address == address
+
+
+@pytest.mark.parametrize("version", [4, 5])
+def test_linking_an_applicant_confirms_the_imported_address_from_rules_version_5(version: int) -> None:
+    life = Life(version)
+    assert life.do(ImportPeople((NewPerson("imported", "ada", "ada", address=ADA),))).ok
+    assert life.sign_on(ADA, "ada", marked=False).code == "sso-approval-needed"
+    assert life.do(AnswerApplicant("ada", True, "ada", "ada", True)).ok
+    assert life.world.state.notifications.settings["imported"].confirmed == (version == 5)
+
+
+@pytest.mark.parametrize(("version", "code"), [(4, "ok"), (5, "reset-ended")])
+def test_deleting_an_address_ends_its_reset_link_from_rules_version_5(version: int, code: str) -> None:
+    life = Life(version)
+    assert life.do(SetNotifications(ADA, "en", (), 30), "ann").ok
+    assert life.do(ConfirmAddress(ADA), "ann").ok
+    life.world.now_ms += ADDRESS_TRUSTED_AFTER_MS
+    assert life.world.do(AskReset("reset", b"r" * 32, "ann", "")).ok
+    assert life.do(SetNotifications("", "en", (), 30, forget=version == 5), "ann").ok
+    assert life.world.do(FinishReset(b"r" * 32, "hash")).code == code

@@ -53,6 +53,16 @@ def test_repair_keeps_refund_for_past_outage_from_rules_version_5(version: int, 
 
 
 @pytest.mark.parametrize(("version", "days"), [(4, 1), (5, 0)])
+def test_move_keeps_refund_for_past_outage_from_rules_version_5(version: int, days: int) -> None:
+    world = selling(version)
+    booking = world.booked(slots=4)
+    break_desk(world)
+    world.now_ms = (FREE_CELL + 3 * HOUR) * CELL_MS
+    assert world.admin(MoveBooking(booking.revision, world.booking(booking.id, "A2", slots=4))).ok
+    assert spent(world) == days
+
+
+@pytest.mark.parametrize(("version", "days"), [(4, 1), (5, 0)])
 def test_replacement_for_free_desk_is_free_from_rules_version_5(version: int, days: int) -> None:
     world = selling(version)
     assert world.seat("A2", zone="loft").ok

@@ -27,12 +27,24 @@ from deskraft.statemachine.delivery.notifications.model import (
     SetNotifications,
 )
 from deskraft.statemachine.delivery.notifications.rules import addressee
-from deskraft.statemachine.limits import MAX_RESCHEDULED_AT_ONCE, MAX_SERIES_BOOKINGS, REPORTS_PER_ENTRY
+from deskraft.statemachine.limits import (
+    MAX_CELL,
+    MAX_RESCHEDULED_AT_ONCE,
+    MAX_SERIES_BOOKINGS,
+    REPORTS_PER_ENTRY,
+)
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Event
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, SeatDetails, SpaceRules, ZoneRules
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    Review,
+    ReviseSpace,
+    SeatDetails,
+    SpaceRules,
+    ZoneRules,
+)
 from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, token_of
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World, new_space
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -40,7 +52,7 @@ from scripts.tools.small_limits import limited
 from tests.statemachine.gates.test_accounts import world_at
 from tests.statemachine.test_bursts import events_after
 from tests.statemachine.test_groups import place
-from tests.statemachine.test_meetings import emails, send
+from tests.statemachine.test_meetings import emails, send, weekly_meeting
 from tests.statemachine.test_series import WEEK
 
 REMIND_ME = SetNotifications("", "en", (), 30)
@@ -213,6 +225,31 @@ def test_unavailable_room_causes_one_email_per_person_from_rules_version_5(
     revise_room(world, "A1", retired=True)
 
     assert list(map(type, emailed_events(world))) == expected
+
+
+@pytest.mark.parametrize(("version", "is_early"), [(4, True), (5, False)])
+def test_meeting_email_waits_for_a_pending_closure_from_rules_version_5(version: int, is_early: bool) -> None:
+    with limited({"deskraft.statemachine.limits.ENTRY_WORK": 50}):
+        world = weekly_meeting(version)
+        space = world.state.spaces.by_id["hq"]
+        consent = ChangeConsent("", "keep", "", Review(0, "", world.now_ms))
+        rules, always = SpaceRules("hq"), ((0, MAX_CELL),)
+        closure = ReviseSpace(
+            "hq", space.revision, space.name, space.timezone, 60, rules, always, MAX_CELL, consent
+        )
+        outcomes = world.batch(
+            world.envelope(WriteNote("s1-0", None, "Plans"), session="s-ann"),
+            world.envelope(closure, session="s-root"),
+        )
+        assert [outcome.code for outcome in outcomes] == ["ok", "ok"]
+
+        is_pending_at_update = set()
+        for _ in range(10):
+            world.now_ms += 500
+            if any(notice == "updated" for _, notice, _ in emails(world)):
+                is_pending_at_update.add(bool(world.state.pending_changes.running()))
+
+        assert is_pending_at_update == {is_early}
 
 
 def changes_due(world: World) -> list[Changes | None]:
