@@ -139,7 +139,7 @@ def _batch_limits(streams: list[Stream]) -> dict[EventPosition, int]:
 
 
 class _Turns:
-    """Divides one pass into turns, between which the event loop serves requests."""
+    """Limits the CPU time that a pass over the streams may use before it yields to the event loop."""
 
     def __init__(self) -> None:
         self._began = perf_counter()
@@ -284,7 +284,7 @@ class EventHub:
         return behind
 
     async def _encode_ahead(self, stream: Stream, limit: int, turns: _Turns) -> None:
-        """Fill the encoder's cache with a long batch over several turns, because `_serve` cannot yield."""
+        """Encode a long batch in advance, yielding between parts. `_serve` cannot yield, and then finds the events in the cache."""
         feed, place = self._replica.state.feed, stream.place
         if stream.transport.is_closing() or stream.transport.get_write_buffer_size() > STREAM_BUFFER_BYTES:
             return

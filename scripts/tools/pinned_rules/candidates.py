@@ -46,7 +46,8 @@ def candidates(folder: Path, version: int, limit_names: Set[str]) -> Iterator[Lo
         yield _at_version(log, version, last_upgrade=0)
         if version > 1 and (log.is_directed or number % UPGRADED_EVERY == 0):
             yield _at_version(log, version, last_upgrade=len(log.entries) * 2 // 3)
-        if version > 1 and log.is_directed:  # Its decisive step comes last, and must meet the old rule too.
+        # A gate's test ends with the command whose rule changed. Upgrading last runs that command under the old rule.
+        if version > 1 and log.is_directed:
             yield _at_version(log, version, last_upgrade=len(log.entries) - 1)
 
 

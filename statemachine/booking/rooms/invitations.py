@@ -48,7 +48,7 @@ from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import INVITATION_DUE
 
 QUEUE_WORK = 20  # Work units for merging one notice, or for checking one email's rate limit.
-# How long an email waits at a time for a pending change of a space, which may add to it.
+# While a change of a space is pending, meeting emails are postponed by this much, so that they can include its effects.
 CHANGE_WAIT_MS = 1_000
 
 
