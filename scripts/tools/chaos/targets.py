@@ -28,6 +28,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+from deskraft.statemachine.limits import MAX_KEYS_PER_SCOPE
 from scripts.tools.chaos.probes import (
     CROWD_SEATS,
     FIRST_DAY,
@@ -44,7 +45,7 @@ from scripts.tools.chaos.probes import (
 AFTER_SECONDS = 0.5  # Keep measuring for this long after a restart or leadership transfer has finished.
 CONNECTIONS = 60
 LOAD_SECONDS = 4.0
-MAX_BOOKINGS = 9000  # Bookings by one user, bounded because idempotency keys are limited per user.
+MAX_BOOKINGS = MAX_KEYS_PER_SCOPE * 9 // 10  # One user makes them all, and each takes an idempotency key.
 
 
 @dataclass(frozen=True)
