@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from aiohttp import ClientResponse, ClientSession, TCPConnector
@@ -269,13 +270,17 @@ async def test_one_pass_sends_each_reader_its_own_view_of_a_whole_backlog(node: 
         assert [await reader.event() for _ in items] == items
 
 
-async def test_long_batch_is_encoded_over_several_event_loop_iterations(
+async def test_each_form_of_a_long_batch_is_encoded_over_several_event_loop_iterations(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    ann = await node.user("ann")
+    ann, admin = await node.user("ann"), await node.admin()
     start = node.replica.state.feed.last
     for _ in range(10):
         await cancel(node, ann, await book(node, ann))
+    # The test makes the pass itself, so that both readers take part in the same one.
+    hub = streams_of(node)
+    monkeypatch.setattr(hub, "_pass", AsyncMock(return_value=False))
+    readers = [await listen(node, token, Last_Event_ID=f"{start[0]}.{start[1]}") for token in (None, admin)]
     monkeypatch.setattr(streams_module, "BATCH_EVENTS", 4)
     monkeypatch.setattr(streams_module, "_SHORTEST_TURN_SECONDS", 0)
     monkeypatch.setattr(streams_module, "_LONGEST_TURN_SECONDS", 0)
@@ -288,9 +293,10 @@ async def test_long_batch_is_encoded_over_several_event_loop_iterations(
         return cloud_event(*arguments)
 
     monkeypatch.setattr(encoder, "cloud_event", counted)
-    reader = await listen(node, None, Last_Event_ID=f"{start[0]}.{start[1]}")
-    assert len({(await reader.event())["id"] for _ in range(20)}) == 20
-    assert (sum(per_iteration), max(per_iteration)) == (20, 4)
+    await EventHub._pass(hub, node.replica.state.feed.last, asyncio.get_running_loop().time())
+    for reader in readers:
+        assert len({(await reader.event())["id"] for _ in range(20)}) == 20
+    assert (sum(per_iteration), max(per_iteration)) == (40, 4)
 
 
 @pytest.mark.parametrize(

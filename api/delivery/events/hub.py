@@ -104,6 +104,11 @@ class Stream:
         self.checked_at = 0.0  # Event loop time of the last periodic `alive` check.
         self.full_since = 0.0  # Event loop time at which the write buffer filled up; 0 if it is not full.
 
+    @property
+    def is_blocked(self) -> bool:
+        """Whether the connection is closing, or has too much unsent data to take another batch."""
+        return self.transport.is_closing() or self.transport.get_write_buffer_size() > STREAM_BUFFER_BYTES
+
     def encode(self, text: bytes, deflated: bytes = b"") -> bytes:
         """Return the next part of the response body. In a gzip stream, `text` is stored uncompressed unless `deflated` is given."""
         if not self.compressed:
@@ -268,11 +273,15 @@ class EventHub:
         streams = [stream for streams in self._by_user.values() for stream in streams]
         limits = _batch_limits(streams)
         batches: dict[EventPosition, Batch] = {}
+        # Administrators and staff see events in another form than the public does, so each form is encoded ahead once.
+        encoded_forms: set[tuple[EventPosition, bool, tuple[str, ...]]] = set()
         behind, turns = False, _Turns()
         for stream in streams:
             try:
                 limit = limits[stream.place]
-                if limit > BATCH_EVENTS and stream.place not in batches:
+                form = (stream.place, stream.view.administrator, stream.view.staff_of)
+                if limit > BATCH_EVENTS and form not in encoded_forms and not stream.is_blocked:
+                    encoded_forms.add(form)
                     await self._encode_ahead(stream, limit, turns)
                 if thread_time() >= turns.yield_at:
                     await turns.wait_for_next()
@@ -286,8 +295,6 @@ class EventHub:
     async def _encode_ahead(self, stream: Stream, limit: int, turns: _Turns) -> None:
         """Encode a long batch in advance, yielding between parts. `_serve` cannot yield, and then finds the events in the cache."""
         feed, place = self._replica.state.feed, stream.place
-        if stream.transport.is_closing() or stream.transport.get_write_buffer_size() > STREAM_BUFFER_BYTES:
-            return
         for _ in range(min(limit, feed.count_after(place)) // BATCH_EVENTS):
             for encoded in self.encoder.after(feed, place, BATCH_EVENTS):
                 encoded.text(stream.view)
@@ -313,7 +320,7 @@ class EventHub:
             if not stream.alive():
                 stream.end()
                 return False
-        if stream.transport.get_write_buffer_size() > STREAM_BUFFER_BYTES:
+        if stream.is_blocked:
             self._check_slow(stream, now)
             return False  # Skip this stream until the next event or tick.
         stream.full_since = 0.0
