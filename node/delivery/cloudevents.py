@@ -20,6 +20,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from datetime import date
+from functools import lru_cache
 from time import gmtime, strftime
 from typing import Any
 
@@ -192,6 +193,8 @@ def place_from(text: str) -> EventPosition | None:
     return int(index), int(position)
 
 
+# The events of one entry share their time, and each repeats its slot's times, so most calls have a recent argument.
+@lru_cache(maxsize=1_024)
 def instant(at_ms: int) -> str:
     """Format Unix milliseconds as an RFC 3339 timestamp in UTC, with millisecond precision."""
     moment = gmtime(min(at_ms, _LATEST_MS) // 1000)
