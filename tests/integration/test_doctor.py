@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
-import tarfile
 from pathlib import Path
 
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD, running_cluster
+from scripts.tools.release import fixtures
 from tests.integration.test_backup import booked, deskraft
 
 
@@ -34,8 +34,7 @@ async def test_doctor_reports_dead_node_and_support_bundle_omits_secrets(tmp_pat
             "--log", str(cluster["n1"].log), home=home,
         )  # fmt: skip
         assert code == 0, output
-        with tarfile.open(packed) as archive:
-            archive.extractall(tmp_path / "unpacked", filter="data")
+        fixtures.unpack(packed, tmp_path / "unpacked")
         texts = {path.name: path.read_text() for path in (tmp_path / "unpacked").rglob("*") if path.is_file()}
         assert "deskraft_commit_index" in texts["metrics.txt"] and "does not answer" in texts["findings.txt"]
         whole = "\n".join(texts.values())

@@ -2,11 +2,11 @@
 
 import json
 import lzma
-import tarfile
 
 from click.testing import CliRunner
 
 from deskraft.console import main
+from scripts.tools.release import fixtures
 from scripts.tools.release.format0 import FIXTURES
 
 ANSWERS = json.loads(lzma.decompress((FIXTURES / "answers.json.xz").read_bytes()))
@@ -14,8 +14,7 @@ BACKUP = FIXTURES / "backup.dkb"
 
 
 def unpack(home):
-    with tarfile.open(FIXTURES / "cluster.tar.xz") as archive:
-        archive.extractall(home, filter="data")
+    fixtures.unpack(FIXTURES / "cluster.tar.xz", home)
     return home / "data"
 
 

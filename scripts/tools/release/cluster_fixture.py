@@ -10,7 +10,6 @@ from __future__ import annotations
 import json
 import os
 import sysconfig
-import tarfile
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
 from datetime import datetime, timedelta
@@ -66,6 +65,10 @@ READS_SINCE_3 = {
 READS_SINCE_4 = {
     "ada": ("/series/{meetings}", "/bookings/{last_meeting}/refund", "/me/inbox"),
     "bob": ("/me/directory", "/invitees?search=ad"),
+}
+READS_SINCE_5 = {
+    "ada": ("/series/{extended}",),
+    ADMIN_LOGIN: ("/admin/users/{dan}",),
 }
 LOFT = {
     "id": "loft", "name": "Loft", "timezone": "UTC", "opens": "00:00", "closes": "24:00", "slot_minutes": 30,
@@ -136,8 +139,10 @@ async def record(folder: Path, rules: int, scratch: Path) -> None:
     """Run a cluster from the wheel in the release's fixture `folder`, and save its data and responses in that folder."""
     program = wheel.install(fixtures.wheel_of(folder), scratch / "program")
     # The installed release ignores PYTHONPATH, which `Clock` normally uses, so install the clock patch in its site-packages.
+    # A .pth file imports it, because Debian's Python has its own `sitecustomize` module, which would be found first.
     packages = Path(sysconfig.get_path("purelib", vars={"base": str(scratch / "program")}))
-    (packages / "sitecustomize.py").write_text(SITECUSTOMIZE, encoding="utf-8")
+    (packages / "shifted_clock.py").write_text(SITECUSTOMIZE, encoding="utf-8")
+    (packages / "shifted_clock.pth").write_text("import shifted_clock\n", encoding="utf-8")
     home = scratch / "cluster"
     home.mkdir()
     write_config(home, 3, SPACES, {}, [HOSTS.format(rules=rules, number=number) for number in (1, 2, 3)])
@@ -157,8 +162,7 @@ async def record(folder: Path, rules: int, scratch: Path) -> None:
 
 def unpack(folder: Path, into: Path) -> tuple[Recording, Clock]:
     """Extract a release's stopped cluster into `into`. Return its recording and a clock set to the time when it stopped."""
-    with tarfile.open(folder / fixtures.CLUSTER) as archive:
-        archive.extractall(into, filter="data")
+    fixtures.unpack(folder / fixtures.CLUSTER, into)
     recording = fixtures.unpacked(folder / fixtures.ANSWERS, Recording)
     clock = Clock(into)
     clock.jump_to(recording.ended)
@@ -195,6 +199,10 @@ def differences(before: Any, now: Any, where: str) -> Iterator[str]:
         yield f"{where}: {now!r} instead of {before!r}"
 
 
+def _date(clock: Clock, days: int) -> str:
+    return (clock.now() + timedelta(days=days)).date().isoformat()
+
+
 def _place(clock: Clock, seat_id: str, days: int, hour: int = 10, space_id: str = "hq") -> dict[str, Any]:
     start = (clock.now() + timedelta(days=days)).replace(hour=hour, minute=0, second=0, microsecond=0)
     return {"space_id": space_id, "seat_id": seat_id, "starts_at": start.isoformat()}
@@ -227,9 +235,11 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
         await _use_version_3(call, clock, names)
     if rules >= 4:
         await _use_version_4(call, clock, names)
+    if rules >= 5:
+        await _use_version_5(call, clock, names)
     wanted = [
         (user, path.format_map(names))
-        for reads in (READS, READS_SINCE_2, READS_SINCE_3, READS_SINCE_4)[:rules]
+        for reads in (READS, READS_SINCE_2, READS_SINCE_3, READS_SINCE_4, READS_SINCE_5)[:rules]
         for user, paths in reads.items()
         for path in paths
     ]
@@ -249,6 +259,9 @@ async def _use(cluster: ProcessCluster, clock: Clock, rules: int) -> Recording:
     if rules >= 4:
         await call.post("bob", f"/bookings/{names['last_meeting']}/attendees/decline", {"series": True})
         await call.post("", "/auth/invitation/accept", {"code": names["invitation"], "password": PASSWORD})
+    if rules >= 5:
+        await call.post("ada", f"/series/{names['extended']}/move", {"date": _date(clock, 6)})
+        await call.post(ADMIN_LOGIN, f"/admin/users/{names['dan']}/transfer", {"to": "bob"})
     last = _place(clock, "A9", 4)
     await call.post("ada", "/bookings", last, key="last")
     reads = [await call.read(user, path) for user, path in wanted]
@@ -260,10 +273,10 @@ async def _use_version_1(call: Caller, clock: Clock, names: dict[str, str]) -> N
     async def admin(path: str, body: Any = None, method: str = "POST") -> Any:
         return await call.post(ADMIN_LOGIN, f"/admin{path}", body, method)
 
-    names["day1"] = (clock.now() + timedelta(days=1)).date().isoformat()
+    names["day1"] = _date(clock, 1)
     await admin("/spaces/hq", {"policy": {"horizon_days": 90, "weekly_minutes": 2400}}, "PATCH")
     await admin("/spaces/hq/seats", {"id": "N1", "label": "Nook", "zone": "attic", "attributes": ["quiet"]})
-    await admin("/spaces/hq/days", {"first": (clock.now() + timedelta(days=60)).date().isoformat()})
+    await admin("/spaces/hq/days", {"first": _date(clock, 60)})
     await admin("/spaces/hq/checkin", {"grace_minutes": 15})
     await admin("/groups", {"id": "founders", "name": "Founders"})
     await admin("/groups/founders/members", {"add": [names["ada"]]})
@@ -317,7 +330,7 @@ async def _begin_version_3(call: Caller, clock: Clock, names: dict[str, str]) ->
         "room_gap_minutes": 30,
     }
     await call.post(ADMIN_LOGIN, "/admin/spaces/loft", rules, "PATCH")
-    expiring = {"expires_on": (clock.now() + timedelta(days=5)).date().isoformat()}
+    expiring = {"expires_on": _date(clock, 5)}
     for grant in ({"unit": "day", "amount": 3, **expiring}, {"unit": "room_hour", "amount": 2.5}):
         await call.post(ADMIN_LOGIN, "/admin/passes", {"user_id": names["ada"], **grant})
     await call.post("ada", "/bookings", _place(clock, "P1", 1, 16, "loft"))
@@ -335,7 +348,7 @@ async def _meet(call: Caller, clock: Clock, names: dict[str, str]) -> str:
 
 
 async def _use_version_3(call: Caller, clock: Clock, names: dict[str, str]) -> None:
-    names["day3"] = (clock.now() + timedelta(days=3)).date().isoformat()
+    names["day3"] = _date(clock, 3)
     await call.post("ada", "/me/display-name", {"display_name": "Ада Лавлейс"}, "PUT")
     await call.post("bob", "/me/visibility", {"shown_to": "everybody"}, "PUT")
     await call.post("ada", "/me/colleagues", {"logins": ["bob"]}, "PUT")
@@ -362,7 +375,7 @@ async def _use_version_4(call: Caller, clock: Clock, names: dict[str, str]) -> N
     await call.post(ADMIN_LOGIN, "/admin/import", {"what": "people", "csv": staff})
     invited = await call.post(ADMIN_LOGIN, "/admin/invitations/people", {"by_mail": False})
     names["invitation"] = invited["items"][0]["code"]
-    valid_until = (clock.now() + timedelta(days=30)).date().isoformat()
+    valid_until = _date(clock, 30)
     hours = {"user_id": names["ada"], "unit": "room_hour", "amount": 4, "valid_until": valid_until}
     await call.post(ADMIN_LOGIN, "/admin/passes", hours)
     weekly = _place(clock, "M1", 2, 14, "loft") | {"rrule": "FREQ=WEEKLY;COUNT=3", "subject": "Review"}
@@ -372,3 +385,17 @@ async def _use_version_4(call: Caller, clock: Clock, names: dict[str, str]) -> N
     names["last_meeting"] = changed["items"][-1]["id"]
     inbox = await call.read("ada", "/me/inbox")
     await call.post("ada", "/me/inbox/read", {"index": inbox.answer["index"]})
+
+
+async def _use_version_5(call: Caller, clock: Clock, names: dict[str, str]) -> None:
+    await call.post(ADMIN_LOGIN, "/admin/settings", {"organisation": "Kanal Hub"}, "PATCH")
+    await call.post(ADMIN_LOGIN, "/admin/spaces/loft", {"address": "1 Main Street"}, "PATCH")
+    for team in ("Research", "Sales"):
+        staff = f"Employee ID,Name,Email,Team\n17,Amy March,amy@example.org,{team}\n"
+        await call.post(ADMIN_LOGIN, "/admin/import", {"what": "people", "csv": staff})
+    weekly = _place(clock, "A6", 5) | {"rrule": "FREQ=WEEKLY;COUNT=2"}
+    names["extended"] = (await call.post("ada", "/series", weekly))["id"]
+    await call.post("ada", f"/series/{names['extended']}/extend", {"until": _date(clock, 30)})
+    names["dan"] = (await call.post("", "/auth/register", {"login": "dan", "password": PASSWORD}))["id"]
+    await call.log_in("dan")
+    await call.post("dan", "/bookings", _place(clock, "A7", 5))

@@ -116,15 +116,24 @@ def pack(path: Path, folder: Path, names: Iterable[str]) -> None:
     """Write the named entries of `folder` to a .tar.xz file, without owners or modification times."""
 
     def anonymous(file: tarfile.TarInfo) -> tarfile.TarInfo:
-        return file.replace(uid=0, gid=0, mtime=0, uname="", gname="", deep=False)
+        file.uid = file.gid = file.mtime = 0
+        file.uname = file.gname = ""
+        return file
 
     with tarfile.open(path, "w:xz") as archive:
         for name in names:
             archive.add(folder / name, name, filter=anonymous)
 
 
+def unpack(path: Path, into: Path) -> None:
+    """Extract a tar file that this project made into the folder `into`."""
+    with tarfile.open(path) as archive:
+        # Extraction filters came with Python 3.11.4, and Debian 12 has 3.11.2.
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(into)
+
+
 def unpack_member(folder: Path, into: Path) -> Path:
     """Extract the release's recorded data directory of node n1 into `into`, and return its path."""
-    with tarfile.open(folder / MEMBER) as archive:
-        archive.extractall(into, filter="data")
+    unpack(folder / MEMBER, into)
     return into / "n1"
