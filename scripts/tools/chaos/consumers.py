@@ -182,22 +182,24 @@ class Consumers:
             await self.client.me()
 
     async def catch_up(self, within_seconds: float = CATCH_UP_SECONDS) -> None:
-        """Wait until both readers and the webhook receiver have all committed events, or until the timeout."""
+        """Wait until both readers and the webhook receiver have all committed events, or no new event has arrived for `within_seconds`.
+
+        A sink's rate is limited, so the events of a heavy fault near the end of a run can take several minutes to arrive.
+        """
         for node in self.cluster:
             try:
                 self.kept[node.id] = await _kept_by(node.url)
             except DeskraftError as error:
                 self.resets.append(f"{node.id} does not serve its feed: {error}")
         newest = max((events[-1].place for events in self.kept.values() if events), default=(0, 0))
-        give_up_at = time.monotonic() + within_seconds
-
-        def heard() -> bool:
+        give_up_at, count = time.monotonic() + within_seconds, 0
+        while time.monotonic() < give_up_at:
+            delivered = {each["id"] for each in self.receiver.deliveries()}
             readers = all(one and one[-1].place >= newest for one in (self.by_library, self.by_wandering))
-            return readers and {event.id for event in self.by_library} <= {
-                each["id"] for each in self.receiver.deliveries()
-            }
-
-        while not heard() and time.monotonic() < give_up_at:  # noqa: ASYNC110 - what is waited for happens in other processes
+            if readers and delivered.issuperset(event.id for event in self.by_library):
+                return
+            if len(delivered) > count:
+                give_up_at, count = time.monotonic() + within_seconds, len(delivered)
             await asyncio.sleep(1.0)
 
     def check(self, operations: Sequence[Operation]) -> list[str]:

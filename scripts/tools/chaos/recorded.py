@@ -149,12 +149,15 @@ def chaos_table(runs: Sequence[Run]) -> str:
         *(f"| {title} | {' | '.join(column[title] for column in columns)} |" for title in columns[0]),
     ]
     violations = [
-        _failure_line(
-            run["seed"], run["members"], run["commit"], "; ".join(run["violated"]), run.get("fix", "")
-        )
+        _failure_line(run["seed"], run["members"], run["commit"], _first_violations(run), run.get("fix", ""))
         for run in failed
     ]
     return "\n".join([*lines, "", *violations] if violations else lines)
+
+
+def _first_violations(run: Run) -> str:
+    listed = run["violated"][:2]
+    return "; ".join(listed) + ("; and more" if run["violations"] > len(listed) else "")
 
 
 def _chaos_column(run: Run) -> dict[str, str]:
