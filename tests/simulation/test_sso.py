@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from deskraft.api.auth.tickets import FLOW_MS, TICKET_MS
+from deskraft.statemachine.limits import USED_FLOW_MS
 from scripts.tools.simulator.world import Settings, ViolationError, World
 
 SETTINGS = Settings(
@@ -17,6 +19,11 @@ def test_sso_invariants_hold_under_faults() -> None:
     assert world.visitors is not None
     done = {each.kind for each in world.visitors.operations if each.outcome and each.outcome.ok}
     assert done >= {"ProviderLogIn", "ProviderLogOut", "DeleteAccount", "NoteFailures"}
+
+
+def test_used_flow_is_remembered_until_its_tickets_have_expired() -> None:
+    """The checker accepts a second use of a forgotten flow, because no request can bring that flow any more."""
+    assert FLOW_MS + TICKET_MS < USED_FLOW_MS
 
 
 @pytest.mark.nightly
