@@ -103,3 +103,18 @@ def test_gaps_and_repeats_in_concurrent_streams_are_reported() -> None:
     assert event_consumers.complaints("n1", [whole, whole[:2], whole[1:], []]) == []
     assert event_consumers.complaints("n1", [whole, [(7, 0), (10, 0)]])
     assert event_consumers.complaints("n1", [whole, [(7, 0), (7, 0)]])
+
+
+def test_receiver_file_is_parsed_once_and_truncated_lines_are_skipped(tmp_path):
+    receiver, path = Receiver("127.0.0.1", 1, tmp_path), tmp_path / "deliveries.jsonl"
+
+    def ids_after(text):
+        with path.open("a") as file:
+            file.write(text)
+        return [each["id"] for each in receiver.deliveries()]
+
+    assert receiver.deliveries() == []
+    assert ids_after('\n{"body": {"id": "1.0"}}\n{"body": {"id"') == ["1.0"]
+    assert ids_after(': "2.0"}}\n{"body": {"i') == ["1.0", "2.0"]
+    path.write_text(path.read_text().replace("1.0", "9.0"))  # Parsing the first line again would show this.
+    assert ids_after('\n{"body": {"id": "3.0"}}') == ["1.0", "2.0", "3.0"]

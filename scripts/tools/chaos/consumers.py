@@ -72,6 +72,8 @@ class Receiver:
         self._file = folder / "deliveries.jsonl"
         self._log = folder / "receiver.log"
         self._process: subprocess.Popen[bytes] | None = None
+        self._deliveries: list[dict[str, str]] = []
+        self._read_bytes = 0
 
     def start(self) -> None:
         """Start the receiver process, or restart it after a kill."""
@@ -89,15 +91,22 @@ class Receiver:
             self._process = None
 
     def deliveries(self) -> list[dict[str, str]]:
-        """Return the delivered events in arrival order. A line truncated by a kill is skipped, because that delivery was never
-        acknowledged.
+        """Return the delivered events in arrival order, each with only its `id`.
+
+        A line truncated by a kill is skipped, because that delivery was never acknowledged. Only new lines are parsed: this process
+        also runs the members' proxies, and parsing a long run's whole file stalls them past the election timeout.
         """
-        found: list[dict[str, str]] = []
-        text = self._file.read_text(encoding="utf-8") if self._file.exists() else ""
-        for line in text.splitlines():
-            with contextlib.suppress(json.JSONDecodeError):
-                found.append(json.loads(line)["body"])
-        return found
+        if self._file.exists():
+            with self._file.open("rb") as file:
+                file.seek(self._read_bytes)
+                for line in file:
+                    try:
+                        self._deliveries.append({"id": json.loads(line)["body"]["id"]})
+                    except json.JSONDecodeError:
+                        if not line.endswith(b"\n"):
+                            break  # The receiver may still be writing this line.
+                    self._read_bytes += len(line)
+        return self._deliveries
 
 
 @dataclass
@@ -194,7 +203,7 @@ class Consumers:
         newest = max((events[-1].place for events in self.kept.values() if events), default=(0, 0))
         give_up_at, count = time.monotonic() + within_seconds, 0
         while time.monotonic() < give_up_at:
-            delivered = {each["id"] for each in self.receiver.deliveries()}
+            delivered = {each["id"] for each in await asyncio.to_thread(self.receiver.deliveries)}
             readers = all(one and one[-1].place >= newest for one in (self.by_library, self.by_wandering))
             if readers and delivered.issuperset(event.id for event in self.by_library):
                 return
