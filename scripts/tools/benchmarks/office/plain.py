@@ -21,6 +21,7 @@ Round = dict[str, float]  # The metrics of one round: "rate", "cpu", and the p99
 
 async def one_round(system: paired.System, script: Office, seconds: float) -> Round:
     """Run one round of the workload and return its metrics. Raises RuntimeError on a violation."""
+    script.resume()
     measured = await over_http.loaded(system.servers, Load(system.servers.addresses, USERS, script), seconds)
     tally = measured.tally
     common.refuse([f"{system.name}: {text}" for text in tally.violations])

@@ -122,6 +122,15 @@ class Office(cases.Case):
         # The name of each answered call, in the order of the tally's latencies.
         self._answered: list[str] = []
 
+    def resume(self) -> None:
+        """Begin another round. A booking from the last round is cancelled without looking for it in the history.
+
+        The users also work in the other office between two rounds, which can push that booking off the history's first page.
+        """
+        for person in self._people:
+            if person.call == "history" and person.booking_id:
+                person.call = "cancel"
+
     def next(self, user: int) -> Request:
         """Return the request for the user's next call."""
         person = self._people[user]
