@@ -3,6 +3,7 @@
 Each step must send one email per participant, and leave the right dates in every calendar, also in Outlook's.
 """
 
+import re
 from collections import Counter
 from datetime import datetime
 
@@ -123,6 +124,10 @@ async def test_clash_on_the_first_date_does_not_change_the_room_or_the_day_of_th
         await accept_dates(page)
         await closed(page)
         assert await starts(team, series) == [f"12-{day}T10:00" for day in expected.split()]
+        # The list reloads after the dialog closes, and the next dialog takes its dates from the list.
+        await expect(rows.first.locator("[data-act=move]")).to_have_attribute(
+            "aria-label", re.compile(f", {int(expected[:2])} Dec")
+        )
     await row_action(rows.last, "extendSeries")
     await submit(page)
     await expect(page.locator(".series-dates small", has_text="that far ahead")).to_have_count(1)
