@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, cast
 
 import pytest
 
+from scripts.tools.chaos import consumers
 from scripts.tools.chaos.consumers import Consumers, Event, Receiver
 from scripts.tools.chaos.faults import event_consumers
 from scripts.tools.checkers.history import Book, Cancel, Listed, Operation, ReadUser
@@ -118,3 +121,31 @@ def test_receiver_file_is_parsed_once_and_truncated_lines_are_skipped(tmp_path):
     assert ids_after(': "2.0"}}\n{"body": {"i') == ["1.0", "2.0"]
     path.write_text(path.read_text().replace("1.0", "9.0"))  # Parsing the first line again would show this.
     assert ids_after('\n{"body": {"id": "3.0"}}') == ["1.0", "2.0", "3.0"]
+
+
+@pytest.mark.parametrize(
+    ("arrivals", "seconds", "is_complete"),
+    [
+        ({8: BOOKED, 16: OTHER, 24: CANCELLED}, 24, True),
+        ({8: BOOKED, 16: BOOKED, 24: BOOKED}, 18, False),
+    ],
+    ids=["new events", "only repeats"],
+)
+async def test_catch_up_waits_only_while_new_webhook_events_arrive(
+    tmp_path, monkeypatch, arrivals, seconds, is_complete
+):
+    made, now = _consumers(tmp_path, []), 0
+    made.cluster = []
+
+    async def sleep(_):
+        nonlocal now
+        now += 1
+        if now in arrivals:
+            with (tmp_path / "deliveries.jsonl").open("a") as file:
+                file.write("\n" + json.dumps({"body": {"id": arrivals[now].id}}))
+
+    monkeypatch.setattr(consumers, "time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr(consumers, "asyncio", SimpleNamespace(sleep=sleep, to_thread=asyncio.to_thread))
+    await made.catch_up(within_seconds=10)
+    assert now == seconds
+    assert (made.check(_operations()) == []) is is_complete

@@ -13,9 +13,10 @@ from typing import Any
 import pytest
 
 from scripts.benchmark import CASES, MIN_BOOKINGS, PEERS, list_of, parse
-from scripts.tools.benchmarks import over_http, paired, people
+from scripts.tools.benchmarks import cases, over_http, paired, people
 from scripts.tools.benchmarks.load import Load, Request
-from scripts.tools.benchmarks.people import Ledger, Slot
+from scripts.tools.benchmarks.office.workload import Office
+from scripts.tools.benchmarks.people import Ledger, Slot, User
 
 # The load generator tests are sensitive to CPU contention, like the tests that start nodes.
 pytestmark = pytest.mark.members
@@ -163,3 +164,22 @@ def test_quantile_handles_zero_one_and_many_samples() -> None:
     assert over_http.quantile([], 0.5) == 0.0
     assert over_http.quantile([3.0], 0.99) == 3.0
     assert over_http.quantile([float(n) for n in range(100)], 0.99) == 99.0
+
+
+def test_office_looks_for_a_booking_in_the_history_only_in_the_round_that_made_it():
+    booking = "b" * 36
+
+    def office_after_booking():
+        office = Office(cases.World([User("ann", "", b"")]), 100)
+        office._people[0].call = "book"
+        assert office.done(0, office.next(0), 201, f'{{"id":"{booking}"}}'.encode()) is None
+        return office
+
+    office = office_after_booking()
+    assert (
+        office.done(0, office.next(0), 200, b'{"items":[]}')
+        == f"booking {booking} is missing from the history"
+    )
+    office = office_after_booking()
+    office.resume()
+    assert office.next(0).data.startswith(f"POST /api/v1/bookings/{booking}/cancel ".encode())
