@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -16,12 +17,14 @@ import pytest
 
 from deskraft.api.app import API_ROUTES
 from deskraft.api.core.routing.openapi import document
-from scripts.tools.cluster.cluster import running_cluster
+from scripts.tools.cluster.cluster import ROOT, running_cluster
 
 PYTHON_GENERATOR = "openapi-python-client>=0.29,<0.30"
 TYPESCRIPT_GENERATOR = ("openapi-typescript@7", "typescript@5")
-# The generator does not support the NDJSON and WebP media types. docs/integrating/api.md documents this override.
-SETTINGS = "content_type_overrides: {application/x-ndjson: application/octet-stream, image/webp: application/octet-stream}\n"
+# The generator does not support NDJSON or images. The test uses the override that the manual gives.
+[SETTINGS] = re.findall(
+    r"`(content_type_overrides: .*)`", (ROOT / "docs/integrating/api.md").read_text("utf-8")
+)
 PROGRAM = """
 import sys
 from datetime import datetime
