@@ -132,3 +132,12 @@ def test_deleting_an_address_ends_its_reset_link_from_rules_version_5(version: i
     assert life.world.do(AskReset("reset", b"r" * 32, "ann", "")).ok
     assert life.do(SetNotifications("", "en", (), 30, forget=version == 5), "ann").ok
     assert life.world.do(FinishReset(b"r" * 32, "hash")).code == code
+
+
+@pytest.mark.parametrize(("version", "code"), [(4, "ok"), (5, "email-taken")])
+def test_a_second_account_cannot_confirm_an_address_from_rules_version_5(version: int, code: str) -> None:
+    world = weekly_meeting(version)
+    send(world, SetNotifications(ADA, "en", ("confirmed",), 0))
+    send(world, ConfirmAddress(ADA))
+    send(world, SetNotifications(ADA, "en", ("confirmed",), 0), "bob")
+    assert world.do(ConfirmAddress(ADA), scope="bob", session="s-bob").code == code
