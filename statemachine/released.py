@@ -7,4 +7,5 @@ RELEASED: dict[int, str] = {
     2: "d41e427801474715",
     3: "c62186adf46f98d4",
     4: "cd8f3b2e288929a1",
+    5: "e7768f83935f42ac",
 }
