@@ -7,8 +7,10 @@ from typing import NamedTuple
 from hypothesis.stateful import precondition, rule
 
 from tests.api.invariants.machine import Cause, Invariant, Machine, pick_from, picks, roles
+from tests.api.invariants.model import DAY, GUEST
 
 EARLY = 15  # Check-in opens this many minutes before the start.
+GUEST_KEPT = 30 * DAY
 
 
 class Deadline(NamedTuple):
@@ -78,6 +80,8 @@ class CheckIn(Machine):
             is_back = self.arrived.get(new.id) == new.place.start
             if (is_back and not same_start) or (not is_back and new.status == "confirmed"):
                 self.arrived.pop(new.id, None)
+        if new.owner == GUEST and self.model.now >= new.place.start + GUEST_KEPT and not new.checked_in:
+            return  # The check-in is part of the guest's history, which has been deleted.
         came = self.arrived.get(new.id) == new.place.start
         self.require(came or not new.checked_in, Invariant.CHECK_IN, "checked-in-without-coming", change)
         if (same_start and old.checked_in) or (came and new.status == "confirmed"):
