@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from deskraft.statemachine.accounts.users.model import AccountStatus
+from deskraft.statemachine.spaces.imports.model import NewPerson
 from scripts.tools.seeds import seed_of_run
+from scripts.tools.simulator.nemesis.upgrades import NEWS
 from scripts.tools.simulator.world import Settings, World
 
 FRESH = 20  # The number of new seeds per nightly run.
@@ -22,3 +25,10 @@ def test_rolling_upgrade_completes_under_faults(number: int) -> None:
 @pytest.mark.nightly
 def test_node_that_never_joined_is_removed_so_rules_version_can_be_raised() -> None:
     World(1557272680, Settings(upgrades=True)).run()
+
+
+@pytest.mark.parametrize("record", [AccountStatus, NewPerson])
+def test_fields_that_the_simulator_treats_as_new_come_last(record):
+    """Otherwise the old format would shift the later fields, which no real release does."""
+    is_new = [f"{record.__name__}.{name}" in NEWS for name in record.__struct_fields__]
+    assert is_new[-1] and is_new == sorted(is_new)

@@ -459,7 +459,7 @@ def command_too_early(patch: pytest.MonkeyPatch) -> None:
 
 def field_dropped(patch: pytest.MonkeyPatch) -> None:
     """Plant a defect: a new field is set before the cluster version that persists it, so a restart loses the value."""
-    patch.setattr(upgrades, "NEWS", ("AccountStatus.staff_of",))
+    patch.setattr(upgrades, "NEWS", tuple(name for name in upgrades.NEWS if name != "SetStaff"))
 
 
 def snapshot_too_new(patch: pytest.MonkeyPatch) -> None:
