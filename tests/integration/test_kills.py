@@ -108,7 +108,13 @@ async def test_lagging_node_installs_snapshot(tmp_path: Path, kept: int) -> None
     """
     seed = seed_of_run()
     rng = random.Random(seed)
-    program = with_constants({"deskraft.node.raft.core.TRIM_BEHIND_ENTRIES": kept})
+    program = with_constants(
+        {
+            "deskraft.node.raft.core.TRIM_BEHIND_ENTRIES": kept,
+            # With a larger snapshot than this, the peers would keep all entries that the absent node lacks.
+            "deskraft.node.snapshot_transfer.MIN_SPARED_SNAPSHOT_BYTES": 1 << 30,
+        }
+    )
     extra = {"snapshot_every_entries": SNAPSHOT_EVERY}
     async with running_cluster(tmp_path, extra=extra, program=program) as cluster:
         nodes = list(cluster)
