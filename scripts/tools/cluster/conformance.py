@@ -332,6 +332,8 @@ class Guide:
                 body.update(USER)
 
     def _be_a_leaver(self, case: Any, rng: random.Random, positive: bool) -> None:
+        if case.meta is not None and getattr(case.meta.phase.data, "parameter", None) == "Authorization":
+            return  # This request must lack a valid token.
         who, tokens = self._ground.leaver()
         case.headers = {**(case.headers or {}), "Authorization": f"Bearer {tokens['access_token']}"}
         if positive and isinstance(case.body, dict) and rng.random() < 0.8:
