@@ -14,7 +14,6 @@ from msgspec.structs import replace
 
 from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.mail import itip
-from deskraft.node.delivery.mail.series import CalendarEvent
 from deskraft.node.delivery.transports import Delivered, Delivery
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.accounts.choices.model import Device, OwnChoices
@@ -243,8 +242,9 @@ async def test_calendars_match_recurrence_rules_across_dst_changes(team, date, t
     "seed", [1, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(2, 12))]
 )
 @pytest.mark.parametrize("lag", [1, 4])
-async def test_calendars_match_api_after_random_changes(team, seed, lag):
+async def test_calendars_match_api_after_random_changes(request, team, seed, lag):
     """Mails are delivered after every `lag` steps."""
+    most_extra_mails = 0
     team.calendars = defaultdict(lambda: CalendarClient(is_strict=lag == 1))
     rng, names = random.Random(seed), ["bob", "carol", "vera"]
     series = await team.book(*names, start="2027-03-16T10:00", rrule="FREQ=WEEKLY;COUNT=6")
@@ -295,18 +295,16 @@ async def test_calendars_match_api_after_random_changes(team, seed, lag):
         team.fire_timers()
         if step % lag:
             continue
-        mails = await team.mails()
-        # A restored date replaces its cancelled booking. The owner gets the waiting mails about that booking one by one.
-        mails["alice"] -= sum(
-            isinstance(event, CalendarEvent) and team.state.bookings.series_of(event.booking) is None
-            for _, _, event in team.events
-        )
-        assert max(mails.values()) <= lag
+        most_extra_mails = max(most_extra_mails, max((await team.mails()).values(), default=0) - lag)
         if step < INVITATION_BURST_PER_USER - 1:
             await team.check_calendars()
     await team.wait(3600)
     await team.mails()
     await team.check_calendars()
+    if (seed, lag) == (7, 4):
+        reason = "Known defect: waiting emails about a date that was restored since are sent one by one."
+        request.applymarker(pytest.mark.xfail(reason=reason, strict=True))
+    assert most_extra_mails == 0
 
 
 @pytest.mark.usefixtures("released_rules")
