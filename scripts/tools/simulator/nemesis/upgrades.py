@@ -36,8 +36,8 @@ if TYPE_CHECKING:
 OLD = Program("old", MIN_VERSION, ("",) * (max(RELEASED, default=VERSION) - MIN_VERSION + 1))
 NEW = Program("new", MIN_VERSION, (*OLD.rules, ""))
 TREE = Program("tree", MIN_VERSION, ("",) * len(VERSIONS))  # The release used in runs without upgrades.
-# The feature treated as new: a command and the field that it sets. New fields must come last in their record, so the field
-# after it, and the part of a command that sets that one, are treated as new too.
+# The simulator treats `SetStaff` and its field `staff_of` as new. New fields must come last in their record, so it also treats
+# `AccountStatus.listing` as new, and `NewPerson.listing`, from which an import sets that field.
 NEWS = ("SetStaff", "AccountStatus.staff_of", "AccountStatus.listing", "NewPerson.listing")
 BACK_SHARE = 0.4  # The probability that an already upgraded member is rolled back when picked.
 ALL_BY = 0.8  # All members are upgraded by this fraction of the fault phase.
