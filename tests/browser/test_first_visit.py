@@ -158,6 +158,18 @@ async def test_first_visit_to_timeline_stays_within_network_budget(node: Node, o
     await expect(page.get_by_role("grid")).to_be_visible()
 
 
+async def test_controls_are_prefetched_only_after_mouse_really_moves(node: Node, open_page: OpenPage) -> None:
+    """Chromium reports a move of zero pixels when a page appears under a resting mouse pointer."""
+    page = await open_page("about:blank")
+    await page.add_init_script(COUNT_FRAMES)
+    async with page.expect_response("**/events?*"):
+        await page.goto(str(node.client.make_url("/")))
+    await page.mouse.move(0, 0)
+    assert "controls.js" not in await page.evaluate("framesBefore")
+    await page.mouse.move(40, 40, steps=2)
+    assert "controls.js" in await page.evaluate("framesBefore")
+
+
 async def test_tap_on_desk_before_lazy_loaded_script_arrives_is_not_lost(
     demo: str, open_page: OpenPage
 ) -> None:

@@ -38,6 +38,19 @@ export function prefetchControls() {
   others("controls").catch(() => {});
 }
 
+/** Prefetch controls.js when the user starts to interact with the page. */
+export function prefetchControlsOnInput() {
+  for (const type of ["mousemove", "pointerdown", "keydown", "focusin"]) {
+    const listener = (event) => {
+      // Chromium reports a move of zero pixels when a page appears under a resting mouse pointer.
+      if (type === "mousemove" && !event.movementX && !event.movementY) return;
+      removeEventListener(type, listener, true);
+      prefetchControls();
+    };
+    addEventListener(type, listener, { capture: true, passive: true });
+  }
+}
+
 async function run(name) {
   const views = new Promise((done) => {
     arrived[name] = done;
