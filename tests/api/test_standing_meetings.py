@@ -58,6 +58,31 @@ async def test_each_email_says_what_has_changed(team):
     assert opening(team, "vera").endswith("The list of attendees has changed.")
 
 
+@pytest.mark.parametrize("addition", ["extend", "restore"])
+async def test_delayed_email_about_a_move_does_not_call_later_additions_unchanged(team, addition):
+    series = await team.book("bob", "vera", rrule=f"{WEEKLY}5")
+    await team.book(start="2026-12-08T14:00")  # This meeting keeps the second date from moving.
+    await team.mails()
+    sent = len(team.server.received)
+    await team.send("post", f"{series}/move", {"time": "14:00"})
+    team.fire_timers()
+    await team.wait(60)
+    if addition == "extend":
+        await team.send("post", f"{series}/extend", {"until": "2027-01-12"})
+    else:
+        date = (await team.dates(series))[2]
+        await team.send("post", f"{date}/cancel")
+        await team.send("post", f"{series}/restore", {"booking_id": date.rpartition("/")[2]})
+    await team.mails()
+    unchanged = [
+        dates
+        for mail in team.server.received[sent:]
+        for dates in re.findall(r"Not changed: (.*)\.", mail.body("plain"))
+    ]
+    assert unchanged == ["Tuesday, 8 December 2026, 10:00–11:00"] * len(EVERYONE)
+    await team.check_calendars()
+
+
 @pytest.mark.parametrize(("then", "is_deferred"), [("keep", False), ("keep", True), ("cancel", False)])
 async def test_outage_under_many_dates_sends_one_email_to_each_person(team, monkeypatch, then, is_deferred):
     await team.book("bob", "vera", rrule="FREQ=DAILY;COUNT=32")

@@ -50,11 +50,17 @@ _SENTENCES: dict[Language, dict[str, str]] = {
 
 
 def in_words(
-    state: State, language: Language, changes: Changes, dates: Sequence[Booking], others: Sequence[Booking]
+    state: State,
+    language: Language,
+    changes: Changes,
+    dates: Sequence[Booking],
+    others: Sequence[Booking],
+    *,
+    at_ms: int,
 ) -> str:
-    """Describe the changes to `dates`, which are sorted by start. `others` are the reader's other live dates of the same series."""
+    """Describe the changes made at `at_ms` to `dates`, which are sorted by start. `others` are the reader's other live dates of the same series."""
     sentences = _SENTENCES[language]
-    parts = _parts(state, language, changes, dates, others)
+    parts = _parts(state, language, changes, dates, others, at_ms=at_ms)
     return " ".join(sentences[name].format(was=was, now=now).replace("г..", "г.") for name, was, now in parts)
 
 
@@ -67,7 +73,13 @@ def additions(state: State, dates: Sequence[Booking], others: Sequence[Booking])
 
 
 def _parts(
-    state: State, language: Language, changes: Changes, dates: Sequence[Booking], others: Sequence[Booking]
+    state: State,
+    language: Language,
+    changes: Changes,
+    dates: Sequence[Booking],
+    others: Sequence[Booking],
+    *,
+    at_ms: int,
 ) -> Iterator[tuple[str, str, str]]:
     """Yield the name of each sentence that applies, with the old and the new value."""
     first = dates[0]
@@ -79,7 +91,9 @@ def _parts(
         )
         names = "days" if len(dates) > 1 else "day", "time", "place"
         yield from (part for part in zip(names, was, now, strict=True) if part[1] != part[2])
-        if stays := [date for date in others if date.start_cell >= changes.was.start_cell and len(dates) > 1]:
+        # The series may have gained dates while the email waited.
+        older = [date for date in others if date.created_at_ms <= at_ms]
+        if stays := [date for date in older if date.start_cell >= changes.was.start_cell and len(dates) > 1]:
             yield "stays", "", "; ".join(", ".join(_described(state, language, date)[:2]) for date in stays)
     day, _, place = _described(state, language, first)
     for kind in changes.kinds:

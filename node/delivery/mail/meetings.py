@@ -187,7 +187,9 @@ def _opening(
         changes = additions(state, dates, others)
         notice = "updated" if changes.kinds else notice
     opening = (texts.series_openings if due.series_id else texts.openings)[notice]
-    words = in_words(state, language, Changes() if notice == "cancelled" else changes, dates, others)
+    words = in_words(
+        state, language, Changes() if notice == "cancelled" else changes, dates, others, at_ms=due.at_ms
+    )
     return notice, f"{opening} {words}".strip()
 
 

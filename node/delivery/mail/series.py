@@ -142,9 +142,8 @@ def owner_email(events: Sequence[Event], state: State, language: Language) -> Ma
     others = [date for date in _bookings_of(series, state) if date.status in LIVE and date.id not in ids]
     if isinstance(event, Created):
         changes = additions(state, dates, others)
-    return replace(
-        email, opening=f"{email.opening} {in_words(state, language, changes, dates, others)}".strip()
-    )
+    words = in_words(state, language, changes, dates, others, at_ms=event.at_ms)
+    return replace(email, opening=f"{email.opening} {words}".strip())
 
 
 def _series_email(
