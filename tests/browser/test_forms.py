@@ -49,6 +49,25 @@ async def test_toast_appears_in_page_or_dialog_and_expires(unbundled: Node, open
     assert await on_page.count() == 0, "errors expire too"
 
 
+async def test_warning_shown_as_dialog_closes_stays_on_page(unbundled: Node, open_page: OpenPage) -> None:
+    """Chromium fires "close" with the next frame. Closing the dialog within a frame lets timers run before that event."""
+    page = await open_page(str(unbundled.client.make_url("/")))
+    await expect(page.get_by_role("heading", level=1)).to_be_attached()
+    await page.evaluate(UI)
+    for attempt in range(5):
+        await page.evaluate(
+            """async (text) => {
+                const box = open_();
+                await new Promise((done) => setTimeout(() => requestAnimationFrame(done), 50));
+                ui.toast(text, { kind: "bad" });
+                box.close();
+                await new Promise((done) => box.addEventListener("close", done));
+            }""",
+            f"Not booked: {attempt}",
+        )
+        assert f"Not booked: {attempt}" in await page.locator("#toasts").inner_text()
+
+
 async def test_leaving_changed_form_asks_for_confirmation(node: Node, page: Page) -> None:
     await show(page, "space?id=york&tab=general")
     name, away = page.locator("[name=name]"), page.locator(".side-nav a[href$=hours]")

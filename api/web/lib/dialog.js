@@ -98,11 +98,12 @@ export function dialog({ title, content, actions = [], guarded = false, sticky =
   );
   if (guarded) guardFields(content);
   if (guarded && !sticky) box.dataset.openedAt = location.hash; // `navigate` closes the dialog on a route change
-  box.addEventListener("close", () => {
-    // Move success toasts and brand-new toasts to the page; older error toasts are removed with the dialog.
-    byId("toasts").append(...findAll(tray, ".toast.ok, .toast:not([data-shown-at])"));
-    box.remove();
-  });
+  // Closing moves success toasts and brand-new toasts to the page; older error toasts are removed with the dialog.
+  // The "close" event is too late for this: it can wait for the next frame, when no toast is brand-new any more.
+  new MutationObserver(() => {
+    if (!box.open) byId("toasts").append(...findAll(tray, ".toast.ok, .toast:not([data-shown-at])"));
+  }).observe(box, { attributeFilter: ["open"] });
+  box.addEventListener("close", () => box.remove());
   box.addEventListener("cancel", (event) => {
     if (event.target !== box || !event.cancelable || !unsavedIn(box).length) return;
     event.preventDefault();
