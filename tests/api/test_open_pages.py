@@ -37,22 +37,21 @@ async def test_list_of_spaces_has_only_the_seats_that_are_asked_for(node, seats_
     assert all(space["seats"] for space in whole)
 
 
-async def test_list_of_people_examines_only_the_seats_of_people_who_are_shown(node, monkeypatch) -> None:
+async def test_list_of_people_examines_only_the_bookings_of_people_who_are_shown(node, monkeypatch) -> None:
     alice, bob, carol = [await node.user(login) for login in ("alice", "bob", "carol")]
     await booked(node, alice)
     await booked(node, carol, seat_id="A2")
-    examined, bookings_on = [], who_is_in.bookings_on
+    examined, paced = [], who_is_in.paced
 
-    async def recording(*args):
-        bookings = await bookings_on(*args)
-        examined.append((args[-1], [booking.seat_id for booking in bookings]))
-        return bookings
+    def recording(bookings):
+        examined.extend(booking.seat_id for booking in bookings)
+        return paced(bookings)
 
-    monkeypatch.setattr(who_is_in, "bookings_on", recording)
+    monkeypatch.setattr(who_is_in, "paced", recording)
     await show_to(node, carol, "groups")
     assert (await seen(node, bob), examined) == ([], [])
     await show_to(node, alice, "everybody")
-    assert (await seen(node, bob), examined) == ([("alice", "A1")], [({"A1"}, ["A1"])])
+    assert (await seen(node, bob), examined) == ([("alice", "A1")], ["A1"])
 
 
 async def test_unchanged_days_of_ten_spaces_rebuild_no_block(node, monkeypatch) -> None:
