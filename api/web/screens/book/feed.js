@@ -25,7 +25,8 @@ const TYPES = [
   "deskraft.user.limits-changed",
 ];
 const DEBOUNCE_MS = 250; // Changes to a space arrive in bursts, which should trigger one reload.
-const JITTER_MS = 15_000; // Maximum random delay, so that browsers do not all refetch at the start of a slot.
+const JITTER_MS = 15_000; // A random delay, so that browsers do not all refetch at the start of a slot.
+const SLOT_SPREADS = 3; // A large space adds the usual spread for each of the three requests.
 const RETRY_MS = 5_000;
 const LONGEST_DAYS = 8; // A booking that overlaps a day has begun at most this many days before.
 const DAY_MS = 86_400_000;
@@ -133,7 +134,8 @@ export class DayFeed {
     const { slots, ahead, running } = this.screen.day;
     const wait = (running < 0 ? (slots[ahead]?.from ?? Infinity) : slots[running].to) - Date.now();
     clearTimeout(this.timers.slot);
-    if (wait < DAY_MS) this.reload(Math.max(wait, 1_000) + Math.random() * JITTER_MS, "slot");
+    const jitter = Math.random() * JITTER_MS + SLOT_SPREADS * spread(this.screen.space);
+    if (wait < DAY_MS) this.reload(Math.max(wait, 1_000) + jitter, "slot");
   }
 
   onEvent(event) {

@@ -40,6 +40,7 @@ export class Week {
   todayState = "";
   timer = 0;
   dueAt = Infinity;
+  spreadMs = 0;
   /** @type {((date: string) => unknown) | null} Shows a day beside the week. Without it, a day is a link to its plan. */
   openDay = null;
   hoursChanged = () => {};
@@ -75,7 +76,7 @@ export class Week {
     });
     this.live.until(
       follow([...TYPES, ...OWN_TYPES], (event) => this.onEvent(event)),
-      onClock("minute", () => this.hasPassed() && this.readIn(spread(this.space))),
+      onClock("minute", () => this.hasPassed() && this.readIn(1)),
       () => clearTimeout(this.timer),
     );
   }
@@ -119,22 +120,25 @@ export class Week {
     const places = placesOf(event, id);
     const isListed = days.some((day) => day.bookings.some((booking) => booking.id === data.booking_id));
     if (data.user_id === id || isListed || type.startsWith("deskraft.meeting")) this.readIn(0);
-    else if (!places.length && (data.space_id === this.spaceId || data.group_id))
-      this.readIn(spread(this.space));
+    else if (!places.length && (data.space_id === this.spaceId || data.group_id)) this.readIn(1);
     for (const place of places.filter((each) => each.space_id === this.spaceId)) {
       const day = days.find(({ date }) => date === dateOf(localText(Date.parse(place.starts_at), timezone)));
-      if (day?.time && [usual, day.offer?.seat_id].includes(place.seat_id)) this.readIn(spread(this.space));
-      else if (day && (teamSize || this.whom || day.refusal))
-        this.readIn(TEAM_WAIT_MS + TEAM_SPREADS * spread(this.space));
+      if (day?.time && [usual, day.offer?.seat_id].includes(place.seat_id)) this.readIn(1);
+      else if (day && (teamSize || this.whom || day.refusal)) this.readIn(TEAM_SPREADS, TEAM_WAIT_MS);
     }
   }
 
-  readIn(wait) {
+  /** Schedule a read after a multiple of the spread, unless one is due earlier. */
+  readIn(spreads, leastMs = 0) {
+    // The spread is drawn once for each read. With a draw for each event, the shortest of many would win.
+    this.spreadMs ||= spread(this.space);
+    const wait = leastMs + spreads * this.spreadMs;
     if (Date.now() + wait >= this.dueAt) return;
     this.dueAt = Date.now() + wait;
     clearTimeout(this.timer);
     this.timer = setTimeout(() => {
       this.dueAt = Infinity;
+      this.spreadMs = 0;
       // The plan of a day hides the week on a narrow screen.
       if (this.body.checkVisibility()) this.live.soon();
     }, wait);
