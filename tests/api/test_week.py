@@ -91,6 +91,14 @@ async def test_taken_usual_desk_is_replaced_by_a_favourite_then_by_the_nearest(o
     assert (await day_of(office, 2))["waiting"]
 
 
+async def test_newcomers_in_a_large_space_are_offered_different_plain_desks(office: Office) -> None:
+    seats = [{"id": f"S{number}", "attributes": ["monitor"] * (number < 80)} for number in range(200)]
+    await change_seats(office, add=[seat | {"label": seat["id"]} for seat in seats])
+    offers = [(await day_of(office, 2, token=await office.node.user(f"new{n}")))["offer"] for n in range(12)]
+    assert len({offer["seat_id"] for offer in offers}) > 4
+    assert not {offer["seat_id"] for offer in offers} & {seat["id"] for seat in seats[:80]}
+
+
 async def test_substitute_desk_and_a_long_meeting_series_do_not_change_the_habit(office: Office) -> None:
     await change_seats(office, add=[ROOM])
     await office.book(2, 10, "B1")

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import date, timedelta
+from zlib import crc32
 
 from msgspec.structs import replace
 
@@ -29,6 +30,9 @@ from deskraft.wire.week import DeskOfferView, WantedTimeView, WeekDayView
 RECENT_DESKS = 20  # A habit is taken from this many of the latest desk bookings.
 # The most bookings scanned for them. A series of meetings may have filled the top of the list.
 MAX_SCANNED = 400
+# In a larger space, the search for any free desk starts at a place in the better half that depends on the member. Otherwise a
+# crowd of newcomers would all be offered one desk.
+FEW_SEATS = 50
 DAY_MINUTES = 24 * 60
 
 
@@ -177,4 +181,6 @@ class Offers:
         yield from ((seat_id, "favourite") for seat_id in favourites)
         if anchor := self.usual_id or next(iter(favourites), ""):
             yield from ((seat_id, "nearest") for seat_id in self.orders.neighbours(state, space, anchor))
-        yield from ((seat_id, "free") for seat_id in self.orders.of(state, space, ""))
+        order = list(self.orders.of(state, space, ""))
+        first = crc32(self.purpose.user_id.encode()) % (len(order) // 2) if len(order) > FEW_SEATS else 0
+        yield from ((seat_id, "free") for seat_id in order[first:] + order[:first])
