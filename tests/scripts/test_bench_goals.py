@@ -135,8 +135,7 @@ async def test_stall_at_a_fixed_rate_counts_against_every_request_that_it_delays
 def test_open_pages_of_a_large_office_read_the_people_under_forty_times_a_second() -> None:
     """The delays come from the page's scripts, so this also fails if the benchmark can no longer find them."""
     delays = pages.Delays()
-    first_seconds = [int(delays.first_people()) for _ in range(pages.PAGES)]
-    assert 20 < sum(second < 10 for second in first_seconds) / 10 < 40
+    assert 20 < sum(len(pages.repeated(delays.people, 10)) for _ in range(pages.PAGES)) / 10 < 40
 
 
 def test_scaling_benchmark_is_skipped_without_cpu_quotas(

@@ -51,7 +51,7 @@ class Requester:
         """Send a JSON request and return the status and decoded body, retrying on 429 and 503."""
         data = b"" if body is None else json.dumps(body).encode()
         status, answer = await self.patiently(compose(method, path, data, header))
-        return status, json.loads(answer)
+        return status, json.loads(answer or b"{}")
 
     async def patiently(self, request: bytes) -> tuple[int, bytes]:
         """Send raw request bytes and return the status and body, retrying on 429 and 503."""
