@@ -219,15 +219,15 @@ def test_refused_invitations_do_not_hide_that_the_list_is_imported(
     assert "Nothing was done" not in result.output
 
 
-def test_long_staff_list_is_sent_as_a_job_unless_it_has_a_key(
+def test_long_staff_list_is_sent_as_a_job_only_on_request(
     deskraft: Shell, node: FakeNode, tmp_path: Path
 ) -> None:
     job = {"id": "j1", "status": "done", "done": 0, "total": 0, "result": NOTHING | {"added": 900}}
     node.on("POST /api/v1/admin/import-jobs", ok(job, 201))
     file = tmp_path / "staff.csv"
     file.write_text("login\n" + "".join(f"user{number}\n" for number in range(900)))
-    assert "900 added" in good(deskraft("import", "people", str(file)))
+    assert "900 added" in good(deskraft("import", "people", str(file), "--in-parts"))
     assert not node.asked(IMPORT)
     node.on(IMPORT, ok(NOTHING))
-    good(deskraft("import", "people", str(file), "--key", "night-1"))
+    good(deskraft("import", "people", str(file)))
     assert len(node.asked(IMPORT)) == 1

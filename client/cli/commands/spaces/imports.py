@@ -63,6 +63,11 @@ _FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
     metavar="FILE",
     help="Read answers from this file, and save new ones in it, so that later imports run unattended.",
 )
+@click.option(
+    "--in-parts",
+    is_flag=True,
+    help="Apply over 200 rows in parts, which keeps the nodes responsive. After an interruption, run it again.",
+)
 @click.option("--invite", is_flag=True, help="Then invite everyone who has not joined and has no invitation.")
 @personal_invitations.sending_options
 @table_reading.reading_options
@@ -80,6 +85,7 @@ def import_(
     adopt: bool,
     add_only: bool,
     answers_file: Path | None,
+    in_parts: bool,
     invite: bool,
     language: str,
     links_file: Path | None,
@@ -98,7 +104,7 @@ def import_(
     Examples:
       deskraft import people members.xlsx --dry-run
       deskraft import people members.xlsx --invite --links links.csv
-      deskraft import people staff.csv --sync --adopt --answers answers.json
+      deskraft import people staff.csv --sync --adopt --in-parts --answers answers.json
       deskraft import seats resources.csv --space hq --column Wing=zone
       deskraft import bookings reservations.csv --space hq --date-order dmy
       deskraft import bookings mrbs-report.csv --space hq --history
@@ -135,7 +141,7 @@ def import_(
                 sync=sync,
                 adopt=adopt,
                 update=not add_only,
-                atomic=what != "people" or context.has_key(),  # A job has no idempotency key.
+                atomic=not in_parts,
             )
 
     async def attempt(client: Client) -> Imported | Refused:
