@@ -164,6 +164,25 @@ async def test_flood_gets_only_its_share_of_an_otherwise_idle_node(step):
     assert max(await loop.finish()) == pytest.approx(count * step / FLOOD_SHARE, rel=0.1)
 
 
+async def test_flood_gives_way_when_the_others_need_more_than_half_of_the_node():
+    loop, others, outside_handlers = Loop(), [], 0.004
+    for number in range(400):
+        loop.send("eve", *[1.2 * ITERATION_SECONDS] * 2, route=f"report {number % 4}")
+    while loop.now < 3:
+        while len(others) < 130 * loop.now:
+            loop.now += outside_handlers
+            others.append(
+                (loop.now, loop.send(f"user {len(others)}", *[3 * SHORT] * 4, route=len(others) % 5))
+            )
+        await loop.iterate(1)
+    waits = sorted(task.result() - began for began, task in others if task.done())
+    for task in loop.tasks:
+        task.cancel()
+    await loop.finish()
+    assert len(waits) > 350
+    assert waits[len(waits) // 2] < 0.1
+
+
 async def test_single_long_request_is_not_slowed():
     loop = Loop()
     loop.send("ann", *[LONG] * 20)
