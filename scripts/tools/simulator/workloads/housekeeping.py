@@ -224,7 +224,11 @@ class Housekeeping:
 
     def _registration(self, name: str) -> Steps:
         yield registration.SeedRegistration(registration.RegistrationRule(lists_everyone=True)), NODE
-        rule = registration.RegistrationRule(lists_everyone=self._rng.random() < 0.5)
+        is_open = self._rng.random() < 0.5
+        shows = is_open and self._world.settings.staff_lists
+        rule = registration.RegistrationRule(
+            lists_everyone=is_open, default_shown_to="groups" if shows else ""
+        )
         yield registration.SetRegistration(rule), ADMINISTRATOR
         yield PutGroup(name, name, new=True), ADMINISTRATOR
         yield registration.Invite(name, _hash(name), "user", (name,), 1, LIFETIME_MS, "", "en"), ADMINISTRATOR
