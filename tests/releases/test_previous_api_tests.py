@@ -33,38 +33,30 @@ def previous_release() -> tuple[str, str]:
     raise LookupError("the history has no release")
 
 
-def failures_of(commit: str, folder: Path, pattern: str = "test_*.py") -> dict[str, str]:
+def failures_of(commit: str, folder: Path) -> dict[str, str]:
     """Run the commit's API tests in `folder`. Return the message of each failure by `MODULE::TEST`, or by `MODULE` if it cannot load."""
     shutil.copytree(ROOT / "tests", folder / "tests", ignore=shutil.ignore_patterns("__pycache__"))
     for entry in ROOT.iterdir():
         if entry.name != "tests" and not entry.name.startswith("."):
             (folder / entry.name).symlink_to(entry)
     names = git("ls-tree", "--name-only", commit, "tests/api/").split()
-    for name in filter(lambda name: fnmatchcase(name, "*/test_*.py"), names):
+    chosen = [name for name in names if fnmatchcase(Path(name).name, "test_*.py")]
+    for name in chosen:
         (folder / name).write_text(git("show", f"{commit}:{name}"), encoding="utf-8")
-    options = [
-        "-q",
-        "--continue-on-collection-errors",
-        "-o",
-        "addopts=",
-        "-m",
-        "not nightly",
-        "--junitxml=report.xml",
-    ]
-    chosen = [name for name in names if fnmatchcase(Path(name).name, pattern)]
-    # The old tests may use markers that no longer exist.
-    options += ["-W", "ignore::pytest.PytestUnknownMarkWarning"]
+    options = ["-q", "--continue-on-collection-errors", "--junitxml=report.xml"]
     status = subprocess.run(
         [sys.executable, "-m", "pytest", *options, *chosen], cwd=folder, check=False
     ).returncode
     assert status in (0, 1), "pytest did not run the tests"
     return {
-        "::".join(filter(None, (case.get("classname"), case.get("name")))).removeprefix(
-            "tests.api."
-        ): fault.get("message", "")
+        _name_of(case): fault.get("message", "")
         for case in ElementTree.parse(folder / "report.xml").iter("testcase")
         for fault in (*case.findall("failure"), *case.findall("error"))
     }
+
+
+def _name_of(case: ElementTree.Element) -> str:
+    return "::".join(filter(None, (case.get("classname"), case.get("name")))).removeprefix("tests.api.")
 
 
 @pytest.mark.nightly
