@@ -102,7 +102,8 @@ def start_command(command: Sequence[str], output: IO[bytes], environment: Mappin
     )
 
 
-starter: Callable[[Sequence[str], IO[bytes], Mapping[str, str]], Process] = start_command
+Starter = Callable[[Sequence[str], IO[bytes], Mapping[str, str]], Process]
+starter: Starter = start_command
 
 
 def patched(code: str) -> tuple[str, ...]:
