@@ -15,7 +15,8 @@ def schemas_below(value, components):
     elif isinstance(value, dict):
         yield value
         if str(value.get("$ref")).startswith("#/components/schemas/"):
-            yield from schemas_below(components[value["$ref"].split("/")[-1]], components)
+            # Removing the schema from `components` makes it be visited once.
+            yield from schemas_below(components.pop(value["$ref"].split("/")[-1], None), components)
         yield from schemas_below(list(value.values()), components)
 
 

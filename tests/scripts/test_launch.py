@@ -7,12 +7,11 @@ import os
 import re
 import signal
 import socket
-import subprocess
-import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from datetime import date, timedelta
 from pathlib import Path
+from typing import IO
 
 import pytest
 import yaml
@@ -23,7 +22,8 @@ from deskraft.demo import SAMPLE, LaunchError, Record, chosen_config, server_url
 from deskraft.demo_world import CLOSED_AFTER_DAYS, ITS_HOLDER, NOTE
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
-from scripts.tools.cluster.cluster import SPACES
+from scripts.tools.cluster import cluster
+from scripts.tools.cluster.cluster import SPACES, Process, patched
 from scripts.tools.ports import free_ports
 from tests.integration.test_proxy import certificates
 
@@ -31,13 +31,42 @@ pytestmark = pytest.mark.system
 
 START_SECONDS = 60.0
 PASSWORD = "a pass phrase for the demo"
+# In a demo that was forked from a template, this makes each child process run its node with the modules that are already loaded,
+# instead of executing a new interpreter. test_package.py and the README's test run the demo unchanged.
+WITHOUT_EXEC = """
+import gc, os, signal, subprocess, sys, traceback
+from deskraft.console import main
+
+class Popen(subprocess.Popen):
+    def __init__(self, command, *, env, preexec_fn, **options):
+        def run_node():
+            preexec_fn()
+            os.closerange(3, 1024)
+            os.environ.clear()
+            os.environ.update(env)
+            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+                signal.signal(number, signal.SIG_DFL)
+            gc.enable()
+            subprocess.Popen = Popen.__base__
+            try:
+                main(command[3:], prog_name="deskraft")
+            except SystemExit as ended:
+                os._exit(ended.code)
+            except BaseException:
+                traceback.print_exc()
+                os._exit(1)
+
+        super().__init__(command, env=env, preexec_fn=run_node, **options)
+
+subprocess.Popen = Popen
+"""
 
 
 class Launch:
-    """Runs `deskraft demo` with a private cluster.yml, by default under the current Python interpreter."""
+    """Runs `deskraft demo` with a private cluster.yml. `program` is the command that stands for `deskraft`."""
 
-    def __init__(self, folder: Path, python: str = sys.executable) -> None:
-        self._python = python
+    def __init__(self, folder: Path, program: Sequence[str] = patched(WITHOUT_EXEC)) -> None:
+        self._program = program
         self.folder = folder
         self.data = folder / "data"
         self.ports = free_ports(6)
@@ -53,27 +82,21 @@ class Launch:
         document = {"cluster": "test", "nodes": nodes, "data_dir": "data", "secret_file": "data/secret"}
         (folder / "cluster.yml").write_text(yaml.safe_dump(document | {"bootstrap": bootstrap}))
         self._output = folder / "output"
-        self._started: list[subprocess.Popen[str]] = []
+        self._started: list[Process] = []
 
-    def start(self, *arguments: str, password: str | None = None) -> subprocess.Popen[str]:
+    def start(self, *arguments: str, password: str | None = None) -> Process:
         """Start the demo, with its output redirected to a file, and return the process."""
         environment = {k: v for k, v in os.environ.items() if k != "DESKRAFT_ADMIN_PASSWORD"}
         if password is not None:
             environment["DESKRAFT_ADMIN_PASSWORD"] = password
-        command = [
-            self._python,
-            "-m",
-            "deskraft.console",
-            "demo",
-            "--config",
-            str(self.folder / "cluster.yml"),
-        ]
-        with self._output.open("w") as output:
-            process = subprocess.Popen(
-                [*command, *arguments], stdout=output, stderr=subprocess.STDOUT, env=environment, text=True
-            )
+        command = [*self._program, "demo", "--config", str(self.folder / "cluster.yml"), *arguments]
+        with self._output.open("wb") as output:
+            process = self._start_process(command, output, environment)
         self._started.append(process)
         return process
+
+    def _start_process(self, command: list[str], output: IO[bytes], environment: dict[str, str]) -> Process:
+        return cluster.starter(command, output, environment)
 
     def refused(self, *arguments: str) -> tuple[int, str]:
         """Start a demo that is expected to exit by itself, and return its exit status and last output line."""
@@ -96,7 +119,7 @@ class Launch:
         """Terminate every demo process that is still running."""
         for process in self._started:
             if process.poll() is None:
-                process.terminate()
+                os.kill(process.pid, signal.SIGTERM)
                 process.wait(START_SECONDS)
 
 
@@ -129,7 +152,7 @@ def test_demo_stops_cleanly_and_restarts_with_its_data(launch: Launch) -> None:
     ]
     status, line = launch.refused()
     assert (status, line) == (1, f"deskraft demo: another demo is using {launch.data}")
-    process.send_signal(signal.SIGINT)
+    os.kill(process.pid, signal.SIGINT)
     assert process.wait(START_SECONDS) == 0
     assert launch.refused("--nodes", "5") == (
         2,
@@ -143,7 +166,7 @@ def test_demo_stops_cleanly_and_restarts_with_its_data(launch: Launch) -> None:
     assert victim is not None
     os.kill(int(victim[1]), signal.SIGKILL)
     launch.wait_for(lambda: "n2 was killed by SIGKILL" in launch.output())
-    process.terminate()
+    os.kill(process.pid, signal.SIGTERM)
     assert process.wait(START_SECONDS) == 0
 
 

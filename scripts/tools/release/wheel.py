@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
+import shutil
 import subprocess
 import sys
 import sysconfig
 import venv
+from importlib.util import cache_from_source
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -18,12 +21,21 @@ def build(folder: Path) -> Path:
 
     The build is reproducible: the same tree and last commit give an identical wheel. Raise CalledProcessError on failure.
     """
+    shutil.rmtree(folder / "source", ignore_errors=True)
     source = copy_source(folder / "source")
     command = [sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--no-build-isolation"]
     committed = {"SOURCE_DATE_EPOCH": _git("log", "-1", "--format=%ct").strip()}
     subprocess.run([*command, f"--wheel-dir={folder}", str(source)], env=os.environ | committed, check=True)
     (made,) = folder.glob("deskraft-*.whl")
     return made
+
+
+def build_once(folder: Path) -> Path:
+    """Return the wheel in `folder`, building it first unless another process has. The workers of a test run share the folder."""
+    folder.mkdir(exist_ok=True)
+    with (folder / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return next(folder.glob("deskraft-*.whl"), None) or build(folder)
 
 
 def copy_source(source: Path) -> Path:
@@ -49,8 +61,24 @@ def install(wheel: Path, folder: Path) -> tuple[str, ...]:
     """
     python, packages = empty_environment(folder)
     ZipFile(wheel).extractall(packages)
+    reuse_bytecode(packages)
     # Use isolated mode (-I), so that neither the working directory nor PYTHONPATH can import the working tree.
     return str(python), "-I", "-m", "deskraft.console", "node"
+
+
+def reuse_bytecode(packages: Path) -> None:
+    """Give each installed module the working tree's cached bytecode if their sources are equal. Compiling them takes seconds.
+
+    Python accepts cached bytecode only for a source with the recorded size and modification time, so the time is copied too.
+    """
+    for installed in (packages / "deskraft").rglob("*.py"):
+        source = ROOT / installed.relative_to(packages)
+        cached = Path(cache_from_source(source))
+        if cached.exists() and source.exists() and source.read_bytes() == installed.read_bytes():
+            shutil.copystat(source, installed)
+            copy = Path(cache_from_source(installed))
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(cached, copy)
 
 
 def empty_environment(folder: Path) -> tuple[Path, Path]:

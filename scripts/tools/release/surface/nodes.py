@@ -11,20 +11,24 @@ import json
 import os
 import queue
 import re
+import signal
 import socket
 import subprocess
 import threading
 import time
 import urllib.request
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
+from typing import IO, TYPE_CHECKING, Any
 
 from aiosmtpd.controller import Controller
+
+if TYPE_CHECKING:
+    from scripts.tools.cluster.cluster import Process, Starter
 
 PASSWORD = "seven-quiet-desks-by-the-window"
 WAIT_SECONDS = 90.0
@@ -87,8 +91,19 @@ def fetch(url: str) -> str:
         return str(response.read().decode())
 
 
+def start_process(command: Sequence[str], output: IO[bytes], environment: Mapping[str, str]) -> Process:
+    """Start the command as a new process."""
+    return subprocess.Popen(command, env=environment, stdout=output, stderr=output)
+
+
+def _kill(process: Process) -> None:
+    if process.poll() is None:
+        os.kill(process.pid, signal.SIGKILL)
+        process.wait()
+
+
 @contextmanager
-def running(deskraft: Sequence[str], folder: Path) -> Iterator[Nodes]:
+def running(deskraft: Sequence[str], folder: Path, start: Starter = start_process) -> Iterator[Nodes]:
     """Run three nodes with the command line `deskraft`.
 
     The subdirectories `restored` and `restored2` of `folder` get the same cluster.yml but no data.
@@ -113,9 +128,8 @@ def running(deskraft: Sequence[str], folder: Path) -> Iterator[Nodes]:
         processes = []
         for name in members:
             command = [*deskraft, "node", "--config", str(folder / "cluster.yml"), "--id", name]
-            processes.append(subprocess.Popen(command, env=environment, stdout=log, stderr=log))
-            stack.callback(processes[-1].wait)
-            stack.callback(processes[-1].kill)
+            processes.append(start(command, log, environment))
+            stack.callback(_kill, processes[-1])
         deadline = time.monotonic() + WAIT_SECONDS
         while not all(map(_is_ready, urls)):
             if time.monotonic() > deadline or any(each.poll() is not None for each in processes):

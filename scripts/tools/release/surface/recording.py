@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import lzma
+import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +22,7 @@ ROOT = Path(__file__).resolve().parents[4]
 FILE_NAME = "surface.json.xz"
 
 
-class Surface(Struct):
+class Surface(Struct, dict=True):
     """The public interface of a release. `untried` lists the commands missing from `session.txt` and the keys missing from `every_key.yml`."""
 
     openapi: dict[str, Any]
@@ -32,13 +34,18 @@ class Surface(Struct):
     config: Node
     untried: list[str]
 
+    @cached_property
+    def routes(self) -> Node:
+        """Return the tree of the OpenAPI document's operations."""
+        return http.routes(self.openapi)
+
 
 def released() -> dict[str, Path]:
     """Return the path of each release's `surface.json.xz`, by the name of its fixture directory."""
     return {file.parent.name: file for file in sorted((ROOT / "tests" / "fixtures").glob(f"*/{FILE_NAME}"))}
 
 
-def record(source: Path, file: Path, *, steps: int | None = None) -> Surface:
+def record(source: Path, file: Path, *, steps: int | None = None, forked: bool = False) -> Surface:
     """Record the public interface of the source tree `source` in a subprocess. Raise CalledProcessError on failure.
 
     The Python names of all earlier releases are also looked up, since modules do not list their deprecated names.
@@ -46,7 +53,8 @@ def record(source: Path, file: Path, *, steps: int | None = None) -> Surface:
     command = [sys.executable, "-m", "scripts.tools.release.surface", str(source), str(file)]
     command += [f"--earlier={each}" for each in released().values()]
     command += [] if steps is None else [f"--steps={steps}"]
-    subprocess.run(command, cwd=ROOT, check=True)
+    command += ["--forked"] if forked else []
+    subprocess.run(command, cwd=ROOT, env=os.environ, check=True)
     return read(file)
 
 
@@ -62,9 +70,8 @@ def write(surface: Surface, file: Path) -> None:
 
 def breaks(old: Surface, new: Surface) -> Iterator[Break]:
     """Yield every backward-incompatible change from `old` to `new`."""
-    old_routes, new_routes = http.routes(old.openapi), http.routes(new.openapi)
-    yield from compare(old_routes, new_routes, "http")
-    yield from http.new_successes(old_routes, new_routes, STATUS_BROUGHT_BY)
+    yield from compare(old.routes, new.routes, "http")
+    yield from http.new_successes(old.routes, new.routes, STATUS_BROUGHT_BY)
     yield from compare(old.metrics, new.metrics, "metric")
     yield from compare(http.events(old.events), http.events(new.events), "event")
     yield from compare(old.commands, new.commands, "deskraft")
