@@ -13,10 +13,11 @@ from scripts.tools.chaos.report import write_report
 from scripts.tools.chaos.storm import Outcome, Plan, line, main, run
 from scripts.tools.seeds import seed_of_run
 
-pytestmark = [pytest.mark.timeout(400), pytest.mark.usefixtures("real_hashing")]
+pytestmark = pytest.mark.timeout(400)
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("real_hashing")
 def test_short_chaos_run_finds_no_violation(tmp_path: Path) -> None:
     """Any kind of fault may be injected. The seed is printed."""
     _storm(Plan(seconds=45.0, seed=seed_of_run(), every_seconds=4.0, operations_per_second=150.0), tmp_path)
@@ -36,6 +37,7 @@ def test_chaos_run_with_only_leadership_transfer_is_checked_and_writes_report(tm
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("real_hashing")
 def test_chaos_run_passes_with_faulty_identity_provider(tmp_path: Path) -> None:
     _storm(
         Plan(
@@ -50,6 +52,7 @@ def test_chaos_run_passes_with_faulty_identity_provider(tmp_path: Path) -> None:
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("real_hashing")
 def test_chaos_run_passes_when_archiving_to_damaged_archive(tmp_path: Path) -> None:
     faults = ("damaged-archive", "damaged-index", "replace")
     plan = Plan(
@@ -64,6 +67,7 @@ def test_chaos_run_passes_when_archiving_to_damaged_archive(tmp_path: Path) -> N
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("real_hashing")
 @pytest.mark.parametrize("fault", ["heavy-member", "heavy-administrator"])
 def test_heavy_user_chaos_fault_sends_waitlist_joins_and_mass_cancellations(tmp_path, fault):
     plan = Plan(seconds=1.0, faults=(fault,), seed=1, overlapping=False, operations_per_second=30.0)

@@ -22,6 +22,11 @@ def words(file: Path) -> frozenset[str]:
     return frozenset(re.findall(r"\w+", re.sub(r"`[^`\n]*`", "", file.read_text(encoding="utf-8"))))
 
 
+@cache
+def words_of_each_file() -> list[frozenset[str]]:
+    return [words(file) for file in FILES]
+
+
 def is_stale(reference: str) -> bool:
     """Return whether a reference to a path, `package.module.name` or `Class.member` does not resolve.
 
@@ -41,7 +46,7 @@ def is_stale(reference: str) -> bool:
         return not words(path / f"{module}.py") >= set(rest)
     if re.match(r"[A-Z][a-z]", first):
         # The member may be inherited, or the class may be a library's, so only require that some file mentions both names.
-        return not any(words(file) >= {first, rest[0]} for file in FILES)
+        return not any(first in each and rest[0] in each for each in words_of_each_file())
     return False
 
 

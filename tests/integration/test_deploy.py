@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import aiohttp
+import pytest
 import yaml
 
 from scripts.tools.cluster.cluster import ROOT, ProcessCluster, die_with_parent, running_cluster
@@ -36,7 +37,8 @@ def ran(*command: str, folder: Path = ROOT) -> str:
     return outcome.stdout
 
 
-def test_alert_rules_pass_promtool_tests() -> None:
+def test_alert_rules_pass_promtool_tests(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("GOGC", "800")  # Otherwise promtool spends much of its time collecting garbage.
     files = [file.name for file in PROMETHEUS.glob("*_test.yml")]
     ran(program("promtool", "prometheus"), "test", "rules", *files, folder=PROMETHEUS)
 

@@ -21,7 +21,7 @@ import pytest
 
 from deskraft.client._async_client import Client
 from deskraft.client.admin import import_jobs
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, SPACES, running_cluster
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, SPACES, patched, running_cluster
 
 SEATS = 60
 OFFICES = [
@@ -78,11 +78,13 @@ def stay_with_the_given_node(monkeypatch):
 @pytest.mark.timeout(180)
 @pytest.mark.parametrize("victim", ["its node", pytest.param("the leader", marks=pytest.mark.nightly)])
 async def test_import_survives_node_kill(tmp_path, monkeypatch, victim):
-    monkeypatch.setattr(import_jobs, "POLL_SECONDS", 0.005)
+    monkeypatch.setattr(import_jobs, "POLL_SECONDS", 0.015)
     monkeypatch.setattr(import_jobs, "SEARCH_SECONDS", 1.0)
     stay_with_the_given_node(monkeypatch)
-    rows, jobs, killed = bookings(3_000, 1_000, 10), {}, []
-    async with running_cluster(tmp_path, spaces=OFFICES) as cluster:
+    rows, jobs, killed = bookings(900, 300, 10), {}, []
+    # Forty log entries leave enough time to kill the node between the first and the last.
+    small_parts = patched("from deskraft.api.spaces.imports.jobs import runner; runner.PART_ROWS = 30")
+    async with running_cluster(tmp_path, spaces=OFFICES, program=(*small_parts, "node")) as cluster:
         await cluster.wait_for_version(3)
         leader = await cluster.wait_for_leader()
         urls = (
@@ -106,7 +108,7 @@ async def test_import_survives_node_kill(tmp_path, monkeypatch, victim):
                 "bookings", file_of(rows), space_id="hq", history=True, progress=progress
             )
 
-            assert done.added + done.unchanged == 4_000
+            assert done.added + done.unchanged == 1_200
             assert (len(jobs), done.unchanged > 0) == ((2, True) if victim == "its node" else (1, False))
             killed[0].start()
             await cluster.wait_until_ready()

@@ -25,6 +25,7 @@ from scripts.tools.cluster.cluster import (
     JoiningProcess,
     NodeProcess,
     ProcessCluster,
+    patched,
     running_cluster,
 )
 from scripts.tools.cluster.load import Load, under_load
@@ -342,6 +343,10 @@ async def test_invalid_membership_changes_are_refused(tmp_path: Path) -> None:
         n1 = cluster["n1"]
         raft, api = (f"127.0.0.1:{port}" for port in free_ports(2))
         stranger = JoiningProcess("n4", cluster)
+        stranger.program = (
+            *patched("from deskraft.api.server import join; join.UNLISTED_SECONDS = 0.2"),
+            "node",
+        )
         status, response = await stranger.refuses_to_start()
         assert status == 2
         assert (

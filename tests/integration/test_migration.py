@@ -1,9 +1,8 @@
 """Tests that current nodes, started from the data folders or backup of release a7b097a, return that release's recorded responses."""
 
 import asyncio
+import os
 import shutil
-import subprocess
-import sys
 from datetime import UTC, datetime
 
 from aiohttp import web
@@ -11,6 +10,7 @@ from standardwebhooks import Webhook
 
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.clocks import Clock
+from scripts.tools.cluster.cluster import ended, patched
 from scripts.tools.release.cluster_fixture import differences, started
 from scripts.tools.release.format0 import API_PORTS, HOST, WEBHOOK_PORT, place, request
 from tests.migration.recorded import ANSWERS, BACKUP, deskraft, migrate, unpack
@@ -162,13 +162,13 @@ async def test_migration_is_refused_while_old_remote_node_runs(tmp_path):
     assert not list(data.glob("*/before-migration"))
 
 
-def test_node_and_demo_suggest_migrate_command_for_old_storage_format(tmp_path):
+async def test_node_and_demo_suggest_migrate_command_for_old_storage_format(tmp_path):
     secret = (unpack(tmp_path) / "secret").read_bytes()
+    without_stdout = patched(
+        f"import os; os.chdir({str(tmp_path)!r}); os.dup2(os.open(os.devnull, os.O_WRONLY), 1)"
+    )
     for words in (["node", "--id", "n1"], ["demo"]):
-        command = [sys.executable, "-m", "deskraft.console", *words]
-        result = subprocess.run(
-            command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False
-        )
-        assert result.returncode == 1
-        assert "deskraft migrate --config" in result.stderr
+        status, stderr = await ended([*without_stdout, *words], os.environ, 60)
+        assert status == 1
+        assert "deskraft migrate --config" in stderr
     assert (tmp_path / "data" / "secret").read_bytes() == secret

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import sys
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -25,6 +26,10 @@ SEATS = 16
 HOURS = range(8, 22)
 PROGRESS_SECONDS = 20.0
 REPLAYED_KEYS = 40
+# Writers send without a pause while a test waits for their progress, and for a few writes more, so that the fault which follows
+# meets requests in flight. While the test waits for something else, full speed would only slow that down.
+EXTRA_WRITES = 3  # for each writer
+PAUSE_SECONDS = 0.05
 
 
 @dataclass
@@ -47,6 +52,7 @@ class Load:
         self.writers = writers
         self.ends: Counter[str] = Counter()
         self._seed = seed
+        self._full_speed_until = 0  # A value of `answered`.
         self._stop = asyncio.Event()
         self._tasks: asyncio.TaskGroup | None = None
 
@@ -58,6 +64,7 @@ class Load:
     async def progress(self, answers: int) -> None:
         """Wait until `answers` more writes have completed, and at least one more read on each running node."""
         wanted = self.answered + answers
+        self._full_speed_until = sys.maxsize
         reads = {node.id: self.ends[f"read {node.id}"] for node in self.cluster if node.running}
 
         async def reached() -> bool:
@@ -66,6 +73,7 @@ class Load:
             )
 
         await self.cluster.wait_until(reached, PROGRESS_SECONDS, f"no progress: {dict(self.ends)}")
+        self._full_speed_until = self.answered + EXTRA_WRITES * len(self.writers)
 
     async def write(self, writer: Writer) -> None:
         """Until stopped, repeatedly book an uncontended seat, book a contended seat, or cancel a booking."""
@@ -86,6 +94,8 @@ class Load:
             if response.status != 409:
                 assert response.status == (200 if path.endswith("/cancel") else 201), response
                 writer.bookings[response.body["id"]] = response.body["status"]
+            if self.answered >= self._full_speed_until:
+                await asyncio.sleep(PAUSE_SECONDS)
 
     def _wish(self, writer: Writer, rng: random.Random) -> dict[str, Any]:
         if rng.random() < 0.4:
@@ -106,7 +116,7 @@ class Load:
                     self.ends[f"read {node.id}"] += response.status == 200
                 except (aiohttp.ClientError, TimeoutError, OSError):
                     self.ends["read cut off"] += 1
-            await asyncio.sleep(0.02)
+            await asyncio.sleep(PAUSE_SECONDS)
 
     def follow(self, node: NodeProcess) -> None:
         """Start a reader for an additional node."""
