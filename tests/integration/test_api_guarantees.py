@@ -329,8 +329,10 @@ async def test_read_your_writes_holds_on_any_node(cluster: ProcessCluster, rng: 
         assert (await ada.get(yonder, path)).body == booked.body
         own = await ada.get(here, path + "?consistency=stale")
         assert own.status == 200, "a node that confirmed a write shows it at once"
-    for node, query in ((nodes[0], ""), (nodes[1], "?consistency=stale")):
-        response = await ada.get(node, f"/history{query}", min_index=10**9)
+    for response in await asyncio.gather(
+        ada.get(nodes[0], "/history", min_index=10**9),
+        ada.get(nodes[1], "/history?consistency=stale", min_index=10**9),
+    ):
         assert (response.status, response.code, "Retry-After" in response.headers) == (
             503,
             "unavailable",

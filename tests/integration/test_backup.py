@@ -17,7 +17,14 @@ from deskraft.node.backup.verify import examine_backup
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, ended, running_cluster
+from scripts.tools.cluster.cluster import (
+    ADMIN_LOGIN,
+    ADMIN_PASSWORD,
+    ProcessCluster,
+    ended,
+    running_cluster,
+    with_constants,
+)
 
 COMMAND_SECONDS = 60
 BACKUP_SECONDS = 40.0
@@ -262,7 +269,8 @@ async def test_scheduled_backups_continue_after_leader_is_killed(tmp_path: Path)
     home.mkdir()
     folder.mkdir()
     key = RecoveryKey.generate()
-    async with running_cluster(tmp_path) as cluster:
+    program = with_constants({"deskraft.node.backup.schedule.POLL_SECONDS": 0.5})
+    async with running_cluster(tmp_path, program=program) as cluster:
         await booked(cluster)
         Keyring.add_backup_key(tmp_path / "secret", key.backup_key)
         assert (await deskraft(cluster, "login", ADMIN_LOGIN, home=home))[0] == 0

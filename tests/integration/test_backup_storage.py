@@ -16,7 +16,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
-from scripts.tools.cluster.cluster import running_cluster
+from scripts.tools.cluster.cluster import running_cluster, with_constants
 from scripts.tools.servers import s3_server
 from tests.integration.test_backup import BACKUP_SECONDS, booked, deskraft
 from tests.node.test_scheduled_backups import HOUR_MS, KEY, FakeHost, made
@@ -51,7 +51,8 @@ async def seeded_and_drilled(folder: Path, to: str, **extra: object) -> None:
         "--config",
         str(folder / "cluster.yml"),
     ]
-    async with running_cluster(folder, extra=extra) as cluster:
+    program = with_constants({"deskraft.node.backup.schedule.POLL_SECONDS": 0.5})
+    async with running_cluster(folder, extra=extra, program=program) as cluster:
         await booked(cluster)
         code, output = await deskraft(cluster, *drill, home=folder)
         assert code == 1 and "there is no scheduled backup" in output, output

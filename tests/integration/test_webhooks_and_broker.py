@@ -37,7 +37,7 @@ NOTICE_SECONDS = 60.0  # The first retry comes within 6 s, and the second within
 SOON_SECONDS = 30.0
 POLL_SECONDS = 0.1
 SHORT_PAUSES = {
-    "deskraft.node.delivery.sink_scheduler.RETRY_BASE_MS": 500,
+    "deskraft.node.delivery.sink_scheduler.RETRY_BASE_MS": 100,
     "deskraft.node.delivery.sink_scheduler.AWAY_BASE_SECONDS": 0.1,
     "deskraft.node.delivery.transports.DELIVERY_SECONDS": 5.0,
 }

@@ -46,6 +46,18 @@ FREQUENT_LEADER_TASKS = """
 from deskraft.node import leader_tasks
 leader_tasks.until_next = lambda _: 0.03
 """
+# Unloading a template's modules takes longer than most commands. Nodes still do it, because tests read the errors that it reveals.
+RUN_WITHOUT_TEARDOWN = """
+import os, sys
+from deskraft.console import main
+try:
+    main(prog_name="deskraft")
+except SystemExit as ended:
+    if not isinstance(ended.code, int):
+        raise
+    sys.stdout.flush()
+    os._exit(ended.code)
+"""
 
 
 class Template:
@@ -145,7 +157,8 @@ class Templates:
         """Start the command by forking a template if that is equivalent, and as a regular subprocess otherwise."""
         match list(command) if self._fits(environment) else []:
             case [sys.executable, "-m", "deskraft.console", *arguments]:
-                template, code = self._next_of_tree(), _patches(environment) + RUN_CONSOLE
+                run = RUN_CONSOLE if arguments[:1] == ["node"] else RUN_WITHOUT_TEARDOWN
+                template, code = self._next_of_tree(), _patches(environment) + run
             case [sys.executable, "-c", patched, *arguments] if patched.endswith(RUN_CONSOLE):
                 template, code = self._next_of_tree(), _patches(environment) + patched
             case [python, "-I", "-m", "deskraft.console", *arguments]:  # See `release.wheel.install`.
