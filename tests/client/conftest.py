@@ -9,6 +9,9 @@ from collections.abc import Iterator
 import pytest
 
 from tests.client.fake import FakeNode, fake_node
+from tests.skipped_waits import skipped_waits
+
+__all__ = ["skipped_waits"]
 
 
 @pytest.fixture

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import os
+import socket
 import ssl
 import sys
 from hashlib import blake2b
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 import trustme
@@ -78,7 +80,9 @@ async def test_https_client_never_contacts_members_over_http(tls: ssl.SSLContext
 
 
 @pytest.mark.system
-async def test_connection_errors_name_their_cause(tls: ssl.SSLContext, tmp_path: Path) -> None:
+async def test_connection_errors_name_their_cause(
+    tls: ssl.SSLContext, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """An untrusted certificate, HTTPS to an HTTP port and an unknown host each get a distinct message."""
     async with fake_node(tls) as node, fake_node() as bare:
         bare.on("GET /api/v1/cluster", problem(503, "unavailable"))
@@ -87,6 +91,8 @@ async def test_connection_errors_name_their_cause(tls: ssl.SSLContext, tmp_path:
         assert code == 3 and "its certificate is not trusted" in output and "set SSL_CERT_FILE" in output
         code, output = await deskraft(FakeNode(f"https{bare.url[4:]}"), tmp_path, "cluster", "members")
         assert code == 3 and "does not support HTTPS" in output
+    unknown = socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+    monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=unknown))
     async with Client("http://no-such-host.invalid", deadline_seconds=0.1) as client:
         with pytest.raises(NoNodeAnswers, match=r"no such host|the request timed out"):
             await client.cluster()

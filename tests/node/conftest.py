@@ -3,6 +3,9 @@
 import pytest
 
 from deskraft.node import leader_tasks
+from tests.skipped_waits import skipped_waits
+
+__all__ = ["skipped_waits"]
 
 
 @pytest.fixture(autouse=True)

@@ -14,6 +14,7 @@ from tests.node.test_member import Trio, until
 
 
 @pytest.mark.system
+@pytest.mark.usefixtures("skipped_waits")
 async def test_member_restarted_with_incompatible_rules_acknowledges_nothing(tmp_path: Path) -> None:
     """The newer member could accept commands that its peers reject as malformed. Instead it stays isolated, reports the remedy
     and keeps its data.

@@ -80,6 +80,7 @@ async def test_peer_with_wrong_secret_or_cluster_cannot_connect(
 @pytest.mark.parametrize(
     ("closes", "words"), [(True, "closed our handshake"), (False, "leaves our handshake open")]
 )
+@pytest.mark.usefixtures("skipped_waits")
 async def test_log_distinguishes_hung_handshake_from_closed_one(
     net: Net, caplog: pytest.LogCaptureFixture, closes: bool, words: str
 ) -> None:
@@ -131,6 +132,7 @@ WRONG_HELLOS: dict[str, bytes] = {
 
 
 @pytest.mark.system
+@pytest.mark.usefixtures("skipped_waits")
 async def test_invalid_hello_is_closed_without_response(net: Net) -> None:
     """Every kind of invalid hello is closed within the handshake timeout, and a real member can still connect afterwards."""
     one = await net.end("n1")
@@ -162,6 +164,7 @@ def test_tls_or_http_client_is_refused_at_once(beginning: bytes) -> None:
 
 
 @pytest.mark.system
+@pytest.mark.usefixtures("skipped_waits")
 async def test_slow_handshake_is_closed_at_timeout(net: Net) -> None:
     """The client sends nothing, half a hello, one byte at a time, or an authentic hello with no frame after it. Each connection times out."""
     await net.end("n1")

@@ -100,6 +100,7 @@ def test_tls_encryption_and_rollout_work_on_uvloop(office: Office) -> None:
         runner.run(play())
 
 
+@pytest.mark.usefixtures("skipped_waits")
 async def test_plaintext_peer_is_refused_when_tls_is_required(net: Net, office: Office) -> None:
     """Even though the plaintext peer has the cluster secret, no connection comes up in either direction."""
     one, two = await net.end("n1", certificate=office.of("n1")), await net.end("n2")
@@ -160,6 +161,7 @@ async def test_removed_member_is_refused_despite_valid_certificate(net: Net, off
     assert "n1" not in two.up
 
 
+@pytest.mark.usefixtures("skipped_waits")
 async def test_tls_is_turned_on_member_by_member(net: Net, office: Office) -> None:
     """In `accept` mode one port takes both TLS and plaintext. Switching to `require` succeeds only once all connections use TLS."""
     one, two = await net.end("n1", certificate=office.of("n1", "accept")), await net.end("n2")
@@ -180,6 +182,7 @@ async def test_tls_is_turned_on_member_by_member(net: Net, office: Office) -> No
     await until(lambda: b"still here" in two.payloads("n1"))
 
 
+@pytest.mark.usefixtures("skipped_waits")
 async def test_tls_requirement_in_raft_log_overrides_config_file(net: Net, office: Office) -> None:
     """The requirement closes plaintext connections, and an outdated config file does not lift it. No member proposes it while a
     peer lacks TLS.
@@ -203,6 +206,7 @@ async def test_tls_requirement_in_raft_log_overrides_config_file(net: Net, offic
 
 
 @pytest.mark.system
+@pytest.mark.usefixtures("skipped_waits")
 async def test_peer_that_ignores_tls_hello_is_dialled_in_plaintext(
     net: Net, office: Office, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -234,6 +238,7 @@ async def test_renewed_certificate_is_used_for_new_connections(net: Net, office:
 @pytest.mark.parametrize(
     "sent", [b"", b"\x16", b"\x16\x03\x01\x02"], ids=["silence", "a byte", "half a hello"]
 )
+@pytest.mark.usefixtures("skipped_waits")
 async def test_stalled_tls_handshake_is_closed(net: Net, office: Office, sent: bytes) -> None:
     """The listener closes the connection without a response, within twice the handshake timeout."""
     await net.end("n1", certificate=office.of("n1"))

@@ -25,6 +25,7 @@ from deskraft.node.delivery.transports.nats import NatsTransport, covers, messag
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.state import State
 from scripts.tools.members.every_event import AT_MS, EVERY_EVENT
+from scripts.tools.ports import free_port
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 
 pytestmark = pytest.mark.system  # These tests need nats-server.
@@ -78,7 +79,9 @@ async def insist(transport: NatsTransport, one: Delivery, seconds: float = 20.0)
             await asyncio.sleep(0.05)
 
 
-async def test_each_event_is_stored_once_across_broker_restarts(tmp_path: Path) -> None:
+async def test_each_event_is_stored_once_across_broker_restarts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The broker is killed and stopped midway, and each event is sent twice. The stream has each acknowledged event exactly once."""
     async with nats_server(tmp_path) as server, transport(Nats((server.url,))) as publisher:
         for index in range(30):
@@ -86,7 +89,9 @@ async def test_each_event_is_stored_once_across_broker_restarts(tmp_path: Path) 
                 server.stop(signal.SIGKILL)
             if index in (10, 20):
                 server.stop()
-                result = await publisher.deliver(delivery(index))
+                with monkeypatch.context() as patch:
+                    patch.setattr("deskraft.node.delivery.transports.nats.ACKNOWLEDGE_SECONDS", 0.1)
+                    result = await publisher.deliver(delivery(index))
                 assert isinstance(result, Retry) and result.away
                 await server.start()
             await insist(publisher, delivery(index))
@@ -179,10 +184,9 @@ async def test_server_without_jetstream_counts_as_unreachable(tmp_path: Path) ->
             assert await why_of(publisher)
 
 
-async def test_closed_port_or_silent_server_counts_as_unreachable(tmp_path: Path) -> None:
-    async with nats_server(tmp_path) as server:
-        pass
-    async with transport(Nats((server.url,))) as publisher:
+@pytest.mark.usefixtures("skipped_waits")
+async def test_closed_port_or_silent_server_counts_as_unreachable() -> None:
+    async with transport(Nats((f"nats://127.0.0.1:{free_port()}",))) as publisher:
         assert "cannot connect" in await why_of(publisher)
 
     async def silent(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
