@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +36,10 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.spaces.model import NewSpace, Seat
 from tests.api.fake_replica import FakeReplica
+from tests.api.lazy_routes import with_lazy_routes
+from tests.skipped_waits import skipped_waits
+
+__all__ = ["skipped_waits"]
 
 CHEAP = Cost(memory_kib=8, passes=1, lanes=1)
 PASSWORD = "correct horse"
@@ -164,6 +169,9 @@ class _Server(TestServer):
         return ApiRunner(self.app, self._replica, **options)
 
 
+_problems_of = cache(problems_of)
+
+
 @pytest.fixture(autouse=True)
 def documented(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """Fail any test in which a route returns a problem code that the OpenAPI document does not list for that route."""
@@ -176,14 +184,14 @@ def documented(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         if call is not None and isinstance(response, web.Response) and response.content_type == MEDIA_TYPE:
             assert isinstance(response.body, bytes)
             code = msgspec.json.decode(response.body)["type"].removeprefix(TYPE_PREFIX)
-            if code != "internal" and code not in problems_of(call).get(response.status, ()):
+            if code != "internal" and code not in _problems_of(call).get(response.status, ()):
                 undocumented.add(f"{call.method} {call.path}: {code}")
         return response
 
     execute = RequestContext.execute
 
     async def checked_command(context: RequestContext, command: Command, **terms: Any) -> Outcome:
-        if grows(command) and "no-room" not in problems_of(context.call).get(507, ()):
+        if grows(command) and "no-room" not in _problems_of(context.call).get(507, ()):
             undocumented.add(f"{context.call.method} {context.call.path}: no-room")
         return await execute(context, command, **terms)
 
@@ -225,15 +233,8 @@ def loopback_webhooks(node: Node) -> None:
 
 @asynccontextmanager
 async def serving(replica: FakeReplica, request_seconds: float) -> AsyncIterator[Node]:
-    app = build_app(
-        replica,
-        SECRET,
-        CONFIG,
-        "n1",
-        password_cost=CHEAP,
-        budget_seconds=request_seconds * 2 / 3,
-        request_seconds=request_seconds,
-    )
+    timeouts = {"budget_seconds": request_seconds * 2 / 3, "request_seconds": request_seconds}
+    app = with_lazy_routes(lambda: build_app(replica, SECRET, CONFIG, "n1", password_cost=CHEAP, **timeouts))
     try:
         async with TestClient(_Server(app, replica)) as client:
             yield Node(client, replica)

@@ -508,6 +508,7 @@ async def test_http_1_0_stream_is_not_chunked(node: Node) -> None:
 
 
 @pytest.mark.system
+@pytest.mark.usefixtures("skipped_waits")
 async def test_new_stream_without_quorum_returns_503_unless_stale_reads_are_requested(node: Node) -> None:
     from deskraft.node.replica import UnavailableError
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from contextlib import AsyncExitStack
+from functools import cache
 from random import Random
 from types import SimpleNamespace
 from typing import NamedTuple
@@ -63,7 +64,7 @@ class Cluster:
         self._stack.enter_context(patch.multiple("deskraft.api.core.uuid7", os=seeded, _unused=[]))
         self._run(bootstrap_cluster(self.replica))
         self._node = self._run(self._stack.enter_async_context(serving(self.replica, request_seconds=60)))
-        self._tokens = AccessTokens(SECRET, CONFIG.cluster)
+        self._issue_token = cache(AccessTokens(SECRET, CONFIG.cluster).issue)
         self._sessions = {}
         self.ids = {ADMIN: self.state.user_by_login_key(ADMIN).id}
 
@@ -100,7 +101,7 @@ class Cluster:
             )
             session = outcome.result
             self._sessions[login] = session, self.now
-        return self._tokens.issue(session, self.replica.now_ms())
+        return self._issue_token(session, self.replica.now_ms())
 
     def next_timer(self):
         """Return the minute at which the next timer is due and the leader would append a log entry for it, or None."""

@@ -13,6 +13,7 @@ GROUP = "team"
 DAY = 24 * 60
 
 
+@cache
 def minute_of(text):
     return int(datetime.fromisoformat(text).timestamp()) // 60
 
@@ -28,8 +29,14 @@ def _local(timezone, minute):
     return datetime.fromtimestamp(minute * 60, ZoneInfo(timezone))
 
 
+@cache
 def instant(minute):
     return datetime.fromtimestamp(minute * 60, ZoneInfo("Europe/Moscow")).isoformat()
+
+
+@cache
+def _steps(start, end):
+    return frozenset(range(start, end, 5))
 
 
 @dataclass(frozen=True)
@@ -42,7 +49,7 @@ class Place:
     @property
     def time(self):
         """Return the start minutes of the five-minute steps between `start` and `end`."""
-        return set(range(self.start, self.end, 5))
+        return _steps(self.start, self.end)
 
     def overlaps(self, other):
         return self.start < other.end and other.start < self.end
