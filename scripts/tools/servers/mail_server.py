@@ -9,8 +9,10 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from email import message_from_bytes
+from email.headerregistry import HeaderRegistry
 from email.message import EmailMessage
 from email.policy import default
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, cast
 
@@ -19,6 +21,24 @@ import trustme
 from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
 
 USER, PASSWORD = "desk", "a password of the mail server"
+
+
+class CachedHeaders(HeaderRegistry):
+    """A header factory that remembers its results. The standard one defines a class and parses the text at every access."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._class_of = cache(super().__getitem__)
+        self._parsed = lru_cache(1024)(super().__call__)
+
+    def __getitem__(self, name: str) -> Any:
+        return self._class_of(name)
+
+    def __call__(self, name: str, value: Any) -> Any:
+        return self._parsed(name, value) if isinstance(value, str) else super().__call__(name, value)
+
+
+_POLICY = default.clone(header_factory=CachedHeaders())
 
 
 @dataclass(frozen=True)
@@ -69,7 +89,7 @@ class Received:
 
 def received(sender: str, recipient: str, data: bytes) -> Received:
     """Parse a raw email into a `Received`, asserting that it is well-formed."""
-    message = message_from_bytes(data, policy=default)
+    message = message_from_bytes(data, policy=_POLICY)
     assert isinstance(message, EmailMessage) and not message.defects
     return Received(sender, recipient, data, message)
 

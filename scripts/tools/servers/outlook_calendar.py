@@ -20,6 +20,7 @@ from __future__ import annotations
 import re
 from calendar import monthrange
 from datetime import UTC, date, datetime, timedelta
+from functools import cache
 from itertools import count, pairwise, takewhile
 from typing import Any
 
@@ -95,18 +96,23 @@ class _Zone:
         return (moment + self._offset(moment.replace(tzinfo=None))).date()
 
     def _offset(self, local: datetime) -> timedelta:
-        onsets = [(_onset(part, year), part) for part in self._parts for year in (local.year - 1, local.year)]
+        onsets = [
+            (_onset(part["DTSTART"][0], part.get("RRULE", [None])[0], year), part)
+            for part in self._parts
+            for year in (local.year - 1, local.year)
+        ]
         offset = max((pair for pair in onsets if pair[0] <= local), key=lambda pair: pair[0])[1][
             "TZOFFSETTO"
         ][0]
         return timedelta(hours=int(offset[:3]), minutes=int(offset[0] + offset[3:]))
 
 
-def _onset(part: dict[str, list[str]], year: int) -> datetime:
-    first = _time(part["DTSTART"][0])
+@cache
+def _onset(dtstart: str, rrule: str | None, year: int) -> datetime:
+    first = _time(dtstart)
     month, weekday, number = first.month, first.weekday(), min(_numbers(first.date()))
-    if "RRULE" in part:
-        rule = _parts(part["RRULE"][0])
+    if rrule is not None:
+        rule = _parts(rrule)
         assert rule["FREQ"] == "YEARLY" and re.fullmatch(rf"(-1|[1-4]){_DAY}", rule["BYDAY"]), rule
         month, weekday, number = (
             int(rule["BYMONTH"]),
