@@ -440,28 +440,25 @@ _PEOPLE = st.sampled_from(["root", "ann", "bob", "nobody"])
 _HASHES = st.sampled_from([f"hash-{user}" for user in ("root", "ann", "bob")] + ["newer"])
 _SESSIONS = st.sampled_from(["s-root", "s-root", "s-ann", "s-bob", "t1", "t2"])
 _KEYS = st.sampled_from(["n1", "n2", "l1", "d1"])
-
-
-def _commands() -> st.SearchStrategy[Command]:
-    return st.one_of(
-        st.builds(
-            lambda sid, user, h: OpenSession(sid, user, h, "", MONTH_MS, ("n1",)), _SESSIONS, _PEOPLE, _HASHES
-        ),
-        st.builds(ChangePassword, _HASHES, st.just("newer")),
-        st.builds(EndSessions, st.sampled_from(["", "t1", "t2", "s-ann"])),
-        st.builds(SetBlocked, _PEOPLE, st.booleans()),
-        st.builds(EndSessionsOf, _PEOPLE),
-        st.builds(ResetPassword, _PEOPLE, st.just("newer")),
-        st.builds(SetRole, _PEOPLE, st.sampled_from(["user", "admin"])),
-        st.builds(EraseAccount, _HASHES),
-        st.builds(lambda key, count: CountLogIns(((key, count),)), _KEYS, st.integers(1, 9)),
-        st.builds(NoteAct, st.just("member-added"), st.just("n4"), st.just("")),
-        st.builds(lambda user: RegisterUser(f"{user}2", user, user, f"hash-{user}"), _PEOPLE),
-        st.builds(CancelBooking, st.sampled_from(["b0", "b1", "b2"])),
-        st.just(CloseSession()),
-        # A tuple stands for a booking; the test builds the command, which needs the world's grid.
-        st.tuples(st.integers(0, 3), st.integers(1, 3)).map(lambda place: place),
-    )
+_COMMANDS = st.one_of(
+    st.builds(
+        lambda sid, user, h: OpenSession(sid, user, h, "", MONTH_MS, ("n1",)), _SESSIONS, _PEOPLE, _HASHES
+    ),
+    st.builds(ChangePassword, _HASHES, st.just("newer")),
+    st.builds(EndSessions, st.sampled_from(["", "t1", "t2", "s-ann"])),
+    st.builds(SetBlocked, _PEOPLE, st.booleans()),
+    st.builds(EndSessionsOf, _PEOPLE),
+    st.builds(ResetPassword, _PEOPLE, st.just("newer")),
+    st.builds(SetRole, _PEOPLE, st.sampled_from(["user", "admin"])),
+    st.builds(EraseAccount, _HASHES),
+    st.builds(lambda key, count: CountLogIns(((key, count),)), _KEYS, st.integers(1, 9)),
+    st.builds(NoteAct, st.just("member-added"), st.just("n4"), st.just("")),
+    st.builds(lambda user: RegisterUser(f"{user}2", user, user, f"hash-{user}"), _PEOPLE),
+    st.builds(CancelBooking, st.sampled_from(["b0", "b1", "b2"])),
+    st.just(CloseSession()),
+    # A tuple stands for a booking; the test builds the command, which needs the world's grid.
+    st.tuples(st.integers(0, 3), st.integers(1, 3)).map(lambda place: place),
+)
 
 
 @pytest.mark.system
@@ -477,7 +474,7 @@ def test_random_commands_keep_replicas_equal_and_one_admin_active(data: st.DataO
     other.requests = one.requests
     booked = 0
     for number in range(data.draw(st.integers(3, 14), "entries")):
-        command = data.draw(_commands(), "command")
+        command = data.draw(_COMMANDS, "command")
         session = data.draw(_SESSIONS, "session")
         living = one.state.accounts.sessions.get(session)
         scope = living.user_id if living is not None else "ann"

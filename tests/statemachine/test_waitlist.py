@@ -61,10 +61,10 @@ def status(world: World) -> str:
 def rested(world: World) -> None:
     """Assert that a state restored from a snapshot is consistent and has the same checksum and next due time."""
     restored = restore(world.state.freeze().chunks())
+    assert differences(world.state, restored) == []
     assert restored.checksum() == world.state.checksum()
     assert restored.due_ms == world.state.due_ms
     assert not complaints(restored)
-    assert differences(world.state) == []
 
 
 def test_cancellation_gives_seat_to_waitlisted_user_in_same_log_entry() -> None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import itertools
+from functools import cache
+from typing import TypeVar
 
 import msgspec
 from hypothesis import strategies as st
@@ -33,6 +35,7 @@ from scripts.tools.model.builders import (
     new_space,
 )
 
+T = TypeVar("T")
 Batch = tuple[int, list[Envelope]]  # (timestamp in milliseconds, envelopes)
 
 BOOTSTRAP_COMMAND = bootstrap_command(new_space("hq", 60, ("A1", "A2")), new_space("loft", 30, ("B1",)))
@@ -63,21 +66,25 @@ _starts = st.one_of(  # Start times favour a few popular hours, so that bookings
 )
 
 
+@cache
+def _one_of(*values: T) -> st.SearchStrategy[T]:
+    """Return a shared strategy for these values, because Hypothesis validates every new strategy before its first draw."""
+    return st.sampled_from(values)
+
+
 @st.composite
 def _bookings(draw: st.DrawFn) -> Command:
     space, seat = draw(
-        st.sampled_from(
-            [("hq", "A1")] * 12 + [("hq", "A2")] * 3 + [("loft", "B1"), ("hq", "Z"), ("none", "A1")]
-        )
+        _one_of(*[("hq", "A1")] * 12, *[("hq", "A2")] * 3, ("loft", "B1"), ("hq", "Z"), ("none", "A1"))
     )
     step = 6 if space == "loft" else HOUR
-    revision = draw(st.sampled_from([REVISIONS.get(space, "1.1")] * 30 + ["0.9"]))
+    revision = draw(_one_of(*[REVISIONS.get(space, "1.1")] * 30, "0.9"))
     return BookSeat(
         draw(_booking_ids),
         space,
         seat,
         draw(_starts),
-        draw(st.sampled_from([1, 1, 1, 1, 2, 2, 3, 7, 0])),
+        draw(_one_of(1, 1, 1, 1, 2, 2, 3, 7, 0)),
         DayGrid(revision, step, draw(_windows)),
     )
 
@@ -105,6 +112,7 @@ _commands: st.SearchStrategy[Command] = st.one_of(
         [*[CancelBooking(f"b{number}") for number in range(8)], CloseSession(), BOOTSTRAP_COMMAND]
     ),
 )
+_batches = st.lists(_commands, min_size=1, max_size=8)
 
 
 def _scopes_of(session_id: str) -> st.SearchStrategy[str]:
@@ -113,7 +121,7 @@ def _scopes_of(session_id: str) -> st.SearchStrategy[str]:
     Any other user is rejected, unless that user has since opened a session with the same id.
     """
     first = {"s0": "root", "s1": "ann", "s2": "bob"}.get(session_id, "ann")
-    return st.sampled_from([first] * 9 + ["root", "ann", "bob"])
+    return _one_of(*[first] * 9, "root", "ann", "bob")
 
 
 @st.composite
@@ -132,7 +140,7 @@ def logs(draw: st.DrawFn, *, max_batches: int = 12, restores: bool = False) -> l
         number += 1
         if isinstance(command, BookSeat) and not command.booking_id:
             command = msgspec.structs.replace(command, booking_id=f"b{next(fresh)}")
-        if restores and wants and draw(st.sampled_from([False, False, True])):
+        if restores and wants and draw(_one_of(False, False, True)):
             want = draw(st.sampled_from(list(wants.values())[:2]))
             command = RestoreBooking(want) if draw(st.booleans()) else CancelBooking(want.booking_id)
         if isinstance(command, BookSeat):
@@ -141,11 +149,11 @@ def logs(draw: st.DrawFn, *, max_batches: int = 12, restores: bool = False) -> l
         session_id = draw(_session_ids) if random else ""
         scope = draw(_scopes_of(session_id)) if random else "x"
         keep_ms, deadline_ms, fingerprint = KEEP_NODE_KEY_MS, 2**50, b""
-        if random and draw(st.sampled_from([True, False, False, False])):
-            key = draw(st.sampled_from(["k0", "k1", "k2"]))
-            fingerprint = draw(st.sampled_from([b"", b"1" * 16, b"2" * 16]))
-            keep_ms = draw(st.sampled_from([KEEP_NODE_KEY_MS, KEEP_CLIENT_KEY_MS]))
-            deadline_ms = draw(st.sampled_from([2**50, 2**50, 2**50, NOW_MS + HOUR_MS]))
+        if random and draw(_one_of(True, False, False, False)):
+            key = draw(_one_of("k0", "k1", "k2"))
+            fingerprint = draw(_one_of(b"", b"1" * 16, b"2" * 16))
+            keep_ms = draw(_one_of(KEEP_NODE_KEY_MS, KEEP_CLIENT_KEY_MS))
+            deadline_ms = draw(_one_of(2**50, 2**50, 2**50, NOW_MS + HOUR_MS))
         return Envelope(
             number,
             scope,
@@ -165,10 +173,8 @@ def logs(draw: st.DrawFn, *, max_batches: int = 12, restores: bool = False) -> l
     ]
     batches: list[Batch] = [(NOW_MS, [wrap(command, random=False) for command in first])]
     stamp_ms = NOW_MS
-    for commands in draw(
-        st.lists(st.lists(_commands, min_size=1, max_size=8), min_size=1, max_size=max_batches)
-    ):
-        stamp_ms += draw(st.sampled_from(STEPS_MS))
+    for commands in draw(st.lists(_batches, min_size=1, max_size=max_batches)):
+        stamp_ms += draw(_one_of(*STEPS_MS))
         batches.append((stamp_ms, [wrap(command, random=True) for command in commands]))
     return batches
 

@@ -67,8 +67,9 @@ def changing_refusals(batches: list[Batch], make_state: MakeState = State) -> li
         index += 1
         # Advance time with an empty entry, so that expiry happens before the comparison.
         state.apply(index, encoded((stamp_ms, [])))
+        after = table_checksums(state)
         for envelope in envelopes:
-            before = table_checksums(state)
+            before = after
             known = state.outcome_of(envelope.scope, envelope.key)
             index += 1
             applied = state.apply(index, encoded((stamp_ms, [envelope])))

@@ -151,9 +151,13 @@ def _names(state: State) -> Iterator[str]:
         yield from (f"{name}.{inner}" for inner in vars(value) if not inner.startswith("_"))
 
 
-def differences(state: State) -> list[str]:
-    """Return the names of the tables that differ between the state and a copy restored from its snapshot."""
-    restored = restore(state.freeze().chunks(), state.versions)
+def differences(state: State, restored: State | None = None) -> list[str]:
+    """Return the names of the tables that differ between the state and a copy restored from its snapshot.
+
+    A caller that has just restored such a copy can pass it as `restored`.
+    """
+    if restored is None:
+        restored = restore(state.freeze().chunks(), state.versions)
     found = []
     for name in set(_names(state)) - LEFT_OUT.keys():
         seen = _AS_RULES_SEE_IT.get(name, lambda of, name=name: _spelled(attrgetter(name)(of)))
