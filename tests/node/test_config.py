@@ -309,7 +309,7 @@ def test_config_error_is_one_line_that_names_the_key(
         ("", "cluster.yml: the file is empty"),
         ("# nothing\n", "cluster.yml: the file is empty"),
         ("- a\n", "cluster.yml: a mapping expected, not a list (['a'])"),
-        ("[" * 3000, "cluster.yml: not readable as YAML"),
+        pytest.param("[\n" * 3000, "cluster.yml: not readable as YAML", id="deep nesting"),
         ("a: &a [*a]\n", "cluster.yml: a: unknown key"),
     ],
 )

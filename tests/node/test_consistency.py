@@ -8,7 +8,6 @@ from msgspec.structs import replace
 from deskraft.node.config.cluster_file import DEFAULT_SNAPSHOT_EVERY_ENTRIES
 from deskraft.node.raft import consistency_check
 from deskraft.node.raft.consistency_check import (
-    CHECK_AT_REST_SECONDS,
     CHECK_EVERY_ENTRIES,
     SMALL_ROWS,
     entries_between,
@@ -120,11 +119,12 @@ def test_state_comparisons_are_skipped_while_previous_checksum_is_still_running(
 
 
 @pytest.mark.system
-def test_single_member_computes_no_state_checksums() -> None:
+def test_single_member_computes_no_state_checksums(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(consistency_check, "CHECK_AT_REST_SECONDS", 3.0)
     table = Table(1)
     core = table.bootstrapped("n1")
     core.consistency.applied(CHECK_EVERY_ENTRIES)
-    table.run(CHECK_AT_REST_SECONDS + 1)
+    table.run(4.0)
     assert core.consistency.hashes.newest == (0, b"")
 
 

@@ -10,6 +10,7 @@ import random
 import subprocess
 import sys
 from collections.abc import Iterable
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -74,8 +75,9 @@ def flush(opened: data_directory.Opened) -> None:
         opened.log.append([payload], max_index, opened.journal.preamble())
 
 
+@cache
 def some_state(index: int) -> State:
-    """Return a non-empty state that has been applied up to `index`."""
+    """Return a non-empty state that has been applied up to `index`. The tests share it, so they must not change it."""
     world = builders.World()
     while world.state.index < index:
         world.do(builders.bootstrap_command())

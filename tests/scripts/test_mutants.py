@@ -35,7 +35,11 @@ def mutation_run(folder, test, *options):
     (folder / "test_leap.py").write_text(test)
     command = [sys.executable, "-m", "scripts.tools.nightly.mutants", TARGET, "--jobs", "1", *options]
     command += ["--tests", folder / "test_leap.py"]
-    with subprocess.Popen(command, cwd=mutations.ROOT, stdout=subprocess.PIPE, text=True) as process:
+    # Without a base directory of its own, pytest spends seconds at its exit deleting the files of earlier runs.
+    environment = os.environ | {"PYTEST_ADDOPTS": f"--basetemp={folder}/temporary --confcutdir={folder}"}
+    with subprocess.Popen(
+        command, cwd=mutations.ROOT, env=environment, stdout=subprocess.PIPE, text=True
+    ) as process:
         try:
             yield process
         finally:
