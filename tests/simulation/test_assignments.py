@@ -7,21 +7,22 @@ import pytest
 from deskraft.statemachine.booking.assignments import rules
 from deskraft.statemachine.store.occupancy import Occupancy
 from scripts.tools.simulator.workloads.assignments import complaints
-from scripts.tools.simulator.workloads.single_state import Alone
+from scripts.tools.simulator.workloads.single_state import RESTORED_SHARE, Alone
 from scripts.tools.simulator.world import Settings, World
 
 KINDS = {"assign", "unassign", "release", "reclaim", "book-studio", "join-studio", "cancel-studio"}
 
 
-def alone() -> Alone:
-    world = Alone(1, fixed_desks=True)
+def alone(restored_share: float = 0.0) -> Alone:
+    """Run the workload. Restores affect only the twin, so a test that does not compare it needs none."""
+    world = Alone(1, fixed_desks=True, restored_share=restored_share)
     world.run(30.0)
     return world
 
 
 @pytest.mark.system
 def test_all_fixed_desk_operations_succeed_and_assigned_desks_are_never_booked() -> None:
-    world = alone()
+    world = alone(RESTORED_SHARE)
     outcomes = {(act.operation.kind, act.operation.outcome.code) for act in world.product.acts}
     assert {(kind, "ok") for kind in KINDS} | {("reclaim", "day-booked")} <= outcomes
     assert (complaints(world.state), world.parted) == ([], "")

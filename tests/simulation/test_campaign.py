@@ -40,7 +40,7 @@ def _leader_reads_unproven(node: SimNode) -> None:
 
 
 def _failing() -> Result:
-    for seed in range(13):
+    for seed in (*range(2, 13), 0, 1):  # The search begins with a seed that is known to show the defect.
         result = run_job(Job(seed, 3, 0.6, plant=_leader_reads_unproven))
         if result.violation:
             return result

@@ -14,6 +14,7 @@ from scripts.tools.simulator.workloads.sso import Visitors
 from scripts.tools.simulator.world import World
 
 MAX_SEEDS = 120
+FIRST_SEED = 32  # Few seeds carry out `SeedOrganisation`, so the search begins with one that does.
 # The archive's checks need every segment, so the workload names one that does not exist.
 ALWAYS_REFUSED = {GiveUpSegment}
 
@@ -44,7 +45,7 @@ def _run(seed: int) -> Alone:
 @pytest.mark.system
 def test_every_command_is_carried_out_in_a_workload() -> None:
     missing = set(get_args(Command))
-    for seed in range(MAX_SEEDS):
+    for seed in sorted(range(MAX_SEEDS), key=lambda seed: seed != FIRST_SEED):
         alone = _run(seed)
         assert alone.parted == ""
         missing -= {

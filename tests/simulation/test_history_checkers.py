@@ -78,6 +78,7 @@ PLANTED: dict[str, Plant] = {
     "a seat is booked twice": _free_seats,
     "a key is executed twice": _execute_keys_again,
 }
+KNOWN_SEEDS = {"an acknowledged booking is lost": 3}  # Where a search begins, if not with seed 0.
 
 
 @pytest.mark.system
@@ -86,7 +87,7 @@ def test_history_checker_alone_detects_planted_defect(name: str, monkeypatch: py
     """At least one of the seeds must expose the defect, and the linearizability check must report it."""
     blind_all_but_the_history(monkeypatch)
     PLANTED[name](monkeypatch)
-    for seed in range(SEEDS):
+    for seed in sorted(range(SEEDS), key=lambda seed: seed != KNOWN_SEEDS.get(name)):
         world = World(
             seed, Settings(faults=FAULTS, fault_seconds=15.0, calm_seconds=5.0, fault_every_seconds=0.7)
         )

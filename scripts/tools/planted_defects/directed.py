@@ -40,7 +40,7 @@ from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.model.builders import MONTH_MS, World
 from scripts.tools.planted_defects import cluster_defects
 from scripts.tools.planted_defects.registry import DamageError
-from scripts.tools.planted_defects.rules import ClockRunsBack, SetIteration
+from scripts.tools.planted_defects.rules import ClockRunsBack
 from scripts.tools.simulator.disk import SimDisk
 
 SEGMENT_BYTES = 32 << 10
@@ -288,17 +288,9 @@ def _send_not_yet(table: Table, leader: Core) -> None:
 # Invariant 1 (determinism): results must not depend on set iteration order.
 
 _DIGEST = """
-from scripts.tools.planted_defects.directed import digest_of_a_crowd
+from scripts.tools.planted_defects.rules import digest_of_a_crowd
 print(digest_of_a_crowd({broken}))
 """
-
-
-def digest_of_a_crowd(broken: bool) -> str:
-    """Return the state digest after 20 competing requests for one seat."""
-    world = World(SetIteration() if broken else State())
-    for number in range(20):
-        world.book(f"b{number}", "A1", user="ann" if number % 2 else "bob")
-    return world.state.digest.hex()
 
 
 def members_walk_in_one_order(guarded: bool, _patch: pytest.MonkeyPatch) -> None:

@@ -13,6 +13,7 @@ from deskraft.statemachine.state import Applied, FrozenState, State, restore
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays, day_masks
 from deskraft.statemachine.store.tables import ApplyContext
+from scripts.tools.model.builders import World
 
 
 class LocalClock(State):
@@ -203,3 +204,11 @@ class SetIteration(State):
         by_name = {f"{offer.seat_id} {offer.start_cell}": offer for offer in outcome.alternatives}
         shuffled = tuple(by_name[name] for name in set(by_name))
         return msgspec.structs.replace(outcome, alternatives=shuffled)
+
+
+def digest_of_a_crowd(broken: bool) -> str:
+    """Return the state digest after 20 competing requests for one seat."""
+    world = World(SetIteration() if broken else State())
+    for number in range(20):
+        world.book(f"b{number}", "A1", user="ann" if number % 2 else "bob")
+    return world.state.digest.hex()
