@@ -192,7 +192,8 @@ async def test_peer_set_can_change_at_runtime(net: Net) -> None:
         end.mesh.rejudge()
     three.mesh.set_peers({})
     await until(lambda: one.up == {"n2"} and two.up == {"n1"} and not three.up)
-    assert not three.mesh._dialling
+    # A member dials back for as long as a peer's inbound connection is open, which may outlast its own.
+    await until(lambda: not three.mesh._dialling)
     one.refuses.clear()
     proxy = await net.proxy("n2")
     one.mesh.set_peers({"n2": ("127.0.0.1", proxy.port), "n3": net.addresses["n3"]})
