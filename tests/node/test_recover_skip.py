@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+from functools import partial
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
@@ -11,8 +13,9 @@ from deskraft.node.backup import recovery, skipping
 from deskraft.node.backup.recovery import UnfitError, best_survivor
 from deskraft.node.backup.verify import examine_directories, examine_directory
 from deskraft.node.failed_steps import current_step
-from deskraft.node.storage import snapshot_files
+from deskraft.node.storage import new_cluster, snapshot_files
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
+from deskraft.node.storage.wal import SegmentedLog
 from deskraft.statemachine.accounts.login_throttle import rules as login_throttle
 from deskraft.statemachine.accounts.users import rules as users
 from deskraft.statemachine.archive import sweep
@@ -75,8 +78,10 @@ def plant_in_booking(monkeypatch, defect=fail):
 def recovered(folders, **options):
     """Run the recovery, and return a `World` over the state in the first new member's snapshot."""
     _, survivor = best_survivor(folders, SEGMENT_BYTES, **options)
-    made = recovery.recover(survivor, config(folders[0].parent)).directories
-    assert [each.faults for each in examine_directories(made)] == [[]] * 3
+    # Writing and scanning journal segments of the real size would take most of the time.
+    with patch.object(new_cluster, "SegmentedLog", partial(SegmentedLog, segment_bytes=SEGMENT_BYTES)):
+        made = recovery.recover(survivor, config(folders[0].parent)).directories
+    assert [each.faults for each in examine_directories(made, SEGMENT_BYTES)] == [[]] * 3
     with ReadOnlyDisk(made[0]) as disk:
         _, state = snapshot_files.load(disk, snapshot_files.published(disk)[-1])
     world = World(state, populated=False)
