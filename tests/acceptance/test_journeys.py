@@ -1,14 +1,14 @@
 """The three journeys in a browser, on three real nodes: book, cancel, and see the history."""
 
 import pytest
-from playwright.async_api import expect
 
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, date_of, day_after, open_day, set_hours, tile
-from tests.browser.conftest import browser, cluster, open_page, shared_browser
+from tests.browser.conftest import browser, cluster, open_page, profiles
 from tests.browser.pages import CHROMIUM, NEEDED, log_in, row_action
 from tests.browser.people import PASSWORD, Person
 
-__all__ = ["browser", "cluster", "open_page", "shared_browser"]
+__all__ = ["browser", "cluster", "open_page", "profiles"]
 
 DAY = date_of(day_after(3))
 pytestmark = [pytest.mark.asyncio(loop_scope="session"), pytest.mark.skipif(CHROMIUM is None, reason=NEEDED)]
@@ -22,7 +22,7 @@ async def choose_morning(page):
 async def test_member_books_cancels_and_finds_both_bookings_in_history(cluster, open_page):
     (node, *_) = cluster
     await Person.registered(cluster, "ada")
-    page = await open_page(node.url, device="phone")
+    page = await open_page(node.url, device="phone", cold=True)
     await log_in(page, "ada", PASSWORD)
     bookings = page.locator("[data-booking]")
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-from playwright.async_api import Locator, Page, expect
+from playwright.async_api import Locator, Page
+
+from tests.browser.assertions import expect
 
 MOSCOW = timedelta(hours=3)  # UTC offset of the test clusters' spaces. Moscow has no daylight saving time.
 

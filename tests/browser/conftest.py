@@ -2,7 +2,7 @@
 
 All modules share one browser. Each module that uses `cluster` gets its own cluster; `CLUSTER = {…}` in the module supplies
 arguments for `running_cluster`. Tests that control the clock use `node`, an in-memory node with a frozen clock. `open_page`
-opens pages in isolated browser contexts.
+opens each page in an empty browser context, which earlier tests may have used (see `profiles.py`).
 
 An uncaught exception, a console error or a content security policy violation fails the test at teardown. Failed API requests do
 not, because tests provoke them with taken seats and killed nodes. Without Chromium, every test here is skipped with a message.
@@ -14,7 +14,7 @@ import os
 import shutil
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -22,15 +22,17 @@ from typing import Any
 import pytest
 import pytest_asyncio
 from aiohttp.test_utils import TestClient
-from playwright.async_api import Browser, BrowserType, ConsoleMessage, Page, async_playwright, expect
+from playwright.async_api import Browser, ConsoleMessage, Page, async_playwright
 
 from deskraft.api.app import build_app
+from deskraft.node.config.cluster_file import Config
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
 from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
+from tests.browser.assertions import WAIT_MS
 from tests.browser.pages import CHROMIUM, LOCALES, NEEDED, VIEWPORTS, Scheme
+from tests.browser.profiles import Profiles
 
-WAIT_MS = 20_000
 # Prefix of Chromium's console message for a request that got an error status or no response.
 REFUSED = "Failed to load resource:"
 ON_DEMAND = ("/controls.js", "/timeline.js", "/others.js", "/staff.js", "/admin.js", "/icon.svg")
@@ -40,10 +42,19 @@ OPTIONS = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-dev-shm-usage",
-    f"--host-resolver-rules=MAP {ANOTHER_MACHINE} 127.0.0.1",
+    # An in-memory node lists members on the demo's ports. The page must not reach a demo that happens to run there.
+    f"--host-resolver-rules=MAP {ANOTHER_MACHINE} 127.0.0.1, MAP 127.0.0.1:800? ~NOTFOUND",
+    # All tabs of a context share one renderer process, which `Profiles` keeps alive.
+    "--renderer-process-limit=1",
+    "--disable-site-isolation-trials",
+    # Messages between processes cost more than drawing these pages and loading them from loopback.
+    "--disable-gpu",
+    "--in-process-gpu",
+    "--enable-features=NetworkServiceInProcess2",
+    # A test ends before optimized code has paid for its compilation.
+    "--js-flags=--max-opt=1 --min-semi-space-size=16 --no-flush-bytecode",
 )
 
-expect.set_options(timeout=WAIT_MS)
 OpenPage = Callable[..., Awaitable[Page]]
 
 
@@ -56,29 +67,24 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.timeout(90))
 
 
-async def launch(chromium: BrowserType, executable: str | None) -> Browser:
-    """Launch Chromium. The sandbox is disabled for root, because it does not work there."""
-    return await chromium.launch(executable_path=executable, chromium_sandbox=os.getuid() != 0, args=OPTIONS)
-
-
 @pytest_asyncio.fixture(scope="package", loop_scope="session")
-async def shared_browser() -> AsyncIterator[Browser]:
-    """Yield Chromium's headless shell, which opens a page with a fifth of the full browser's CPU time."""
+async def browser() -> AsyncIterator[Browser]:
+    """Yield Chromium, preferably its headless shell, which opens a page with a fifth of the full browser's CPU time."""
     async with (
         async_playwright() as playwright,
-        await launch(playwright.chromium, shutil.which("chromium-headless-shell") or CHROMIUM) as launched,
+        await playwright.chromium.launch(
+            executable_path=shutil.which("chromium-headless-shell") or CHROMIUM,
+            chromium_sandbox=os.getuid() != 0,  # The sandbox does not work for root.
+            args=OPTIONS,
+        ) as launched,
     ):
         yield launched
 
 
-@pytest_asyncio.fixture(scope="module", loop_scope="session")
-async def browser(request: pytest.FixtureRequest, shared_browser: Browser) -> AsyncIterator[Browser]:
-    """Yield the shared browser, or a full Chromium if the module sets `FULL_BROWSER = True` to test notifications or app installation."""
-    if getattr(request.module, "FULL_BROWSER", False):
-        async with await launch(shared_browser.browser_type, CHROMIUM) as launched:
-            yield launched
-    else:
-        yield shared_browser
+@pytest.fixture(scope="package")
+def profiles(browser: Browser) -> Profiles:
+    """Return the browser's reusable contexts."""
+    return Profiles(browser)
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="session")
@@ -109,32 +115,47 @@ def replica() -> FakeReplica:
     return FakeReplica()
 
 
+@pytest.fixture(scope="package")
+def node_port() -> Iterator[int]:
+    """Reserve one port for all in-memory nodes, because V8 reuses a compiled script only if its URL is the same."""
+    with socket.socket() as reservation:
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        yield reservation.getsockname()[1]
+
+
+@asynccontextmanager
+async def serving(replica: FakeReplica, config: Config, port: int) -> AsyncIterator[Node]:
+    """Serve the API and the page of a bootstrapped replica."""
+    server = _Server(build_app(replica, SECRET, config, "n1", password_cost=CHEAP), replica)
+    server.port = port
+    async with TestClient(server) as client:
+        yield Node(client, replica)
+
+
 @pytest_asyncio.fixture(loop_scope="session")
-async def node(request: pytest.FixtureRequest, replica: FakeReplica) -> AsyncIterator[Node]:
+async def node(request: pytest.FixtureRequest, replica: FakeReplica, node_port: int) -> AsyncIterator[Node]:
     """Yield a single in-memory node whose clock the test can set. `NODE_CONFIG` in the module replaces its configuration."""
     await bootstrap_cluster(replica)
-    config = getattr(request.module, "NODE_CONFIG", CONFIG)
-    app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
-    async with TestClient(_Server(app, replica)) as client:
-        yield Node(client, replica)
+    async with serving(replica, getattr(request.module, "NODE_CONFIG", CONFIG), node_port) as served:
+        yield served
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def unbundled(replica: FakeReplica) -> AsyncIterator[Node]:
+async def unbundled(replica: FakeReplica, node_port: int) -> AsyncIterator[Node]:
     """Yield an in-memory node that serves the page's JavaScript modules separately instead of as bundles."""
     await bootstrap_cluster(replica)
-    config = replace(CONFIG, web=replace(CONFIG.web, bundled=False))
-    app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
-    async with TestClient(_Server(app, replica)) as client:
-        yield Node(client, replica)
+    async with serving(replica, replace(CONFIG, web=replace(CONFIG.web, bundled=False)), node_port) as served:
+        yield served
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
-    """Yield a function that opens a URL in a fresh browser context; fail the test at teardown if a page logged errors.
+async def open_page(browser: Browser, profiles: Profiles) -> AsyncIterator[OpenPage]:
+    """Yield a function that opens a URL in an empty browser context; fail the test at teardown if a page logged errors.
 
     Usage: `await open_page(url, language="en", device="desktop", scheme="light", timezone="Europe/Moscow")`. `errors_allowed`
-    lists substrings of expected console errors. Other keywords go to Playwright's `new_context`.
+    lists substrings of expected console errors. `cold=True` starts a new renderer process, for tests that measure a first
+    visit. Other keywords go to Playwright's `new_context`, and imply `cold`.
     """
     errors: list[str] = []
     async with AsyncExitStack() as stack:
@@ -147,27 +168,29 @@ async def open_page(browser: Browser) -> AsyncIterator[OpenPage]:
             scheme: Scheme = "light",
             timezone: str = "Europe/Moscow",
             errors_allowed: tuple[str, ...] = (),
+            cold: bool = False,
             **options: Any,
         ) -> Page:
             phone = device == "phone"
-            context = await browser.new_context(
-                locale=LOCALES[language],
-                viewport=VIEWPORTS[device],
-                has_touch=phone,
-                is_mobile=phone,
-                device_scale_factor=2 if phone else 1,
-                color_scheme=scheme,
-                timezone_id=timezone,
+            settings = {
+                "locale": LOCALES[language],
+                "viewport": VIEWPORTS[device],
+                "has_touch": phone,
+                "is_mobile": phone,
+                "device_scale_factor": 2 if phone else 1,
+                "timezone_id": timezone,
+                "color_scheme": scheme,
                 # Disable animations, so that tests never see a half-finished transition.
-                reduced_motion="reduce",
-                **{
-                    # The headless shell does not grant this permission by default.
-                    "permissions": ["clipboard-write"],
-                    "service_workers": "block",
-                    **options,
-                },  # Service workers are blocked because `page.route` cannot intercept their requests.
+                "reduced_motion": "reduce",
+                # The headless shell does not grant this permission by default.
+                "permissions": ["clipboard-write"],
+                # `page.route` cannot intercept the requests of a service worker.
+                "service_workers": "block",
+                **options,
+            }
+            context = await stack.enter_async_context(
+                await browser.new_context(**settings) if cold or options else profiles.borrow(settings)
             )
-            await stack.enter_async_context(context)
             context.set_default_timeout(WAIT_MS)
             page = await context.new_page()
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import datetime
 from typing import Any
 
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import goto_as, log_in
 
@@ -17,6 +17,12 @@ SUNDAY, MONDAY, TUESDAY = (
     "2026-11-23",
     "2026-11-24",
 )
+FREEZE_DATE = """(now) => {
+    window.Date = new Proxy(Date, {
+        construct: (real, values) => new real(...(values.length ? values : [now])),
+        get: (real, name) => (name === "now" ? () => now : real[name]),
+    });
+}"""
 
 
 async def called(node: Node, token: str, path: str, body: Any = None) -> Any:
@@ -38,8 +44,11 @@ async def booked(node: Node, token: str, seat: str, day: str, hour: int, slots: 
 
 
 async def set_clock(page: Page, node: Node) -> None:
-    """Freeze the browser's clock at the node's current time."""
-    await page.clock.set_fixed_time(datetime.fromtimestamp(node.replica.now_ms() / 1000))
+    """Freeze the tab's `Date` at the node's current time. Unlike `page.clock`, this leaves the context reusable."""
+    script = f"({FREEZE_DATE})({node.replica.now_ms()})"
+    await page.add_init_script(script)
+    if page.url != "about:blank":
+        await page.evaluate(script)
 
 
 async def own_screen(

@@ -7,9 +7,9 @@ import json
 
 import pytest
 import pytest_asyncio
-from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

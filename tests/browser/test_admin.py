@@ -10,9 +10,10 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from playwright.async_api import Locator, Page, expect
+from playwright.async_api import Locator, Page
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in
 from tests.browser.people import PASSWORD, Person
@@ -45,9 +46,9 @@ async def a_space(admin: Person, space_id: str, *seats: str) -> None:
 
 
 async def as_admin(open_page: OpenPage, cluster: ProcessCluster, **options: Any) -> Page:
-    """Open a page with the administrator logged in."""
+    """Open a page with the administrator logged in, on a screen that is cheap to draw."""
     page = await open_page("about:blank", **options)
-    await goto_as(page, next(iter(cluster)).url, ADMIN_LOGIN, ADMIN_PASSWORD)
+    await goto_as(page, f"{next(iter(cluster)).url}/#/history", ADMIN_LOGIN, ADMIN_PASSWORD)
     return page
 
 

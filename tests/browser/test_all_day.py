@@ -6,13 +6,12 @@ import asyncio
 import re
 from datetime import datetime
 
-from playwright.async_api import expect
-
 from deskraft.api.core.views.people import FOLDED_LETTERS, search_key
 from tests.api.conftest import PASSWORD
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS, id_of
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import goto_as, row_action

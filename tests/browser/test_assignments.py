@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_front_desk import id_of
+from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
@@ -25,8 +25,7 @@ async def test_fixed_desk_is_assigned_then_freed_for_a_day_taken_back_and_unassi
         await assert_no_sideways_scroll(shown)
 
     url = str(node.client.make_url("/").with_host("127.0.0.1"))
-    page = await at_the_desk(node, open_page, language=language, device=device)
-    await page.goto(url + "#/desk?space=hq&as=list")
+    page = await at_the_desk(node, open_page, "desk?space=hq&as=list", language=language, device=device)
     await expect(page.locator("[data-booking]")).to_have_count(3)
     if device == "phone":
         await page.locator("#desk-more").click()
@@ -51,8 +50,7 @@ async def test_fixed_desk_is_assigned_then_freed_for_a_day_taken_back_and_unassi
 
     own = await open_page("about:blank", language=language, device=device)
     await set_clock(own, node)
-    await goto_as(own, url, "bob", PASSWORD)
-    await own.goto(url + "#/mine")
+    await goto_as(own, url + "#/mine", "bob", PASSWORD)
     await own.locator("[data-act=release]").click()
     await own.locator("dialog [name=first]").fill(TUESDAY)
     await own.locator("dialog button.main").click()

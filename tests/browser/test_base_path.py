@@ -13,7 +13,6 @@ from pathlib import Path
 from urllib.parse import urljoin
 
 import pytest
-from playwright.async_api import expect
 
 from deskraft.api.app import SERVICES
 from deskraft.api.core.transport.cors import Origins
@@ -22,13 +21,13 @@ from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.ports import free_ports
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import identity_provider
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, set_clock
 from tests.browser.pages import log_in
 from tests.browser.test_plan import office, scan
 from tests.integration.test_proxy import certificates, started
 
-FULL_BROWSER = True
 PICTURE_WIDTH = "async (src) => { const image = Object.assign(new Image(), { src }); await image.decode(); return image.width; }"
 # Delivers a push message to the service worker and clicks its notification. Returns the icon's URL and the opened URL.
 PUSH_AND_CLICK = """() => {

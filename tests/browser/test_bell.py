@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-from playwright.async_api import expect
-
 from deskraft.statemachine.limits import BURST_MS
 from scripts.tools.cluster.cluster import ProcessCluster
 from tests.api.conftest import Node
 from tests.api.test_front_desk import id_of
 from tests.api.test_who_is_in import show_to
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, goto_as, log_out

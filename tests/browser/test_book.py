@@ -6,9 +6,10 @@ import asyncio
 from datetime import datetime, timedelta
 from typing import Any
 
-from playwright.async_api import Page, Route, expect
+from playwright.async_api import Page, Route
 
 from scripts.tools.cluster.cluster import SPACES, NodeProcess, ProcessCluster
+from tests.browser.assertions import expect
 from tests.browser.booking import (
     MOSCOW,
     bar,

@@ -8,9 +8,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest_asyncio
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, open_day, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen

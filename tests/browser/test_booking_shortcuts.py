@@ -6,10 +6,11 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import Node
 from tests.api.test_front_desk import id_of
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, repeat_until, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, place

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import Locator, Page, Route, expect
+from playwright.async_api import Locator, Page, Route
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as
 

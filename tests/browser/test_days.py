@@ -7,9 +7,10 @@ have no effect.
 from __future__ import annotations
 
 import pytest_asyncio
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, drag, open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import goto_as

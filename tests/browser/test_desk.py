@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from playwright.async_api import Locator, Page, expect
+from playwright.async_api import Locator, Page
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, place, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
@@ -33,15 +34,15 @@ ASKED = {
 }
 
 
-async def at_the_desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
-    """Open the page as a clerk on Monday at 10:20. Alice and Bob have bookings from 10:00, and Carol from 14:00."""
+async def at_the_desk(node: Node, open_page: OpenPage, route: str = "desk", **options: Any) -> Page:
+    """Open `route` as a clerk on Monday at 10:20. Alice and Bob have bookings from 10:00, and Carol from 14:00."""
     await a_clerk(node)
     for login, seat, hour, slots in (("alice", "A1", 10, 2), ("bob", "A2", 10, 1), ("carol", "A3", 14, 1)):
         await booked(node, await node.user(login), seat, MONDAY, hour, slots)
     node.replica.set_clock(NOW)
     page = await open_page("about:blank", **options)
     await set_clock(page, node)
-    await goto_as(page, str(node.client.make_url("/").with_host("127.0.0.1")), "clerk", PASSWORD)
+    await goto_as(page, str(node.client.make_url(f"/#/{route}")), "clerk", PASSWORD)
     return page
 
 
@@ -63,7 +64,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
 ) -> None:
     """Staff check a user in, book a walk-in guest, change a seat and a time, undo a cancellation, mark a no-show and print the list."""
     words = WORDS[language]
-    page = await at_the_desk(node, open_page, language=language, device=device)
+    page = await at_the_desk(node, open_page, "history", language=language, device=device)
     await page.locator("#nav").get_by_role("link", name=words["desk"]).click()
     if device == "desktop":
         grid = page.locator(".desk-seats")
@@ -120,8 +121,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
 async def test_front_desk_updates_live_and_closes_when_role_is_revoked(
     node: Node, open_page: OpenPage
 ) -> None:
-    page = await at_the_desk(node, open_page)
-    await page.evaluate("location.hash = '#/desk?as=list'")
+    page = await at_the_desk(node, open_page, "desk?as=list")
     await expect(row(page, "alice")).to_be_visible()
     bob = (await node.tokens("bob"))["access_token"]
     await called(node, bob, BOOKINGS, place("A2", MONDAY, 12))
@@ -135,8 +135,7 @@ async def test_front_desk_updates_live_and_closes_when_role_is_revoked(
 
 async def test_front_desk_books_with_keyboard_only(node: Node, open_page: OpenPage) -> None:
     """Arrow keys move through the grid. Enter books a free hour for a registered user, and Enter on "Undo" cancels it."""
-    page = await at_the_desk(node, open_page)
-    await page.evaluate(f"location.hash = '#/desk?date={TUESDAY}'")
+    page = await at_the_desk(node, open_page, f"desk?date={TUESDAY}")
     cells = page.locator(".desk-seats button")
     await cells.first.focus()
     for key in ("ArrowRight", "ArrowRight", "ArrowDown"):
@@ -163,12 +162,12 @@ async def test_staff_approves_and_declines_booking_requests(
     node: Node, open_page: OpenPage, language: str, device: str
 ) -> None:
     """The user sees that approval is required. Staff see the request whichever day they view, and both pages update live."""
-    clerk = await at_the_desk(node, open_page, language=language, device=device)
+    clerk = await at_the_desk(node, open_page, "history", language=language, device=device)
     await require_approval(node)
     person = await open_page("about:blank", language=language, device=device)
     await set_clock(person, node)
-    await goto_as(person, str(node.client.make_url("/").with_host("127.0.0.1")), "bob", PASSWORD)
-    await person.evaluate(f"location.hash = '#/door?space=hq&seat=A1&date={TUESDAY}&time=10:00'")
+    door = node.client.make_url(f"/#/door?space=hq&seat=A1&date={TUESDAY}&time=10:00")
+    await goto_as(person, str(door), "bob", PASSWORD)
     bar = person.locator(".book-bar")
     await expect(bar).to_contain_text(ASKED[language][0])
     await assert_accessible(person)
@@ -200,7 +199,6 @@ async def test_form_clears_chosen_desk_if_it_is_not_free_for_new_duration(
     node: Node, open_page: OpenPage
 ) -> None:
     page = await at_the_desk(node, open_page)
-    await page.evaluate("location.hash = '#/desk'")
     await page.locator("[data-name='A3 13:00']").click()
     form = page.locator("dialog form")
     await form.locator("[name=slots]").select_option("2")  # Carol has A3 from 14:00.
@@ -214,7 +212,6 @@ async def test_form_clears_chosen_desk_if_it_is_not_free_for_new_duration(
 async def test_undo_of_no_show_restores_started_booking(node: Node, open_page: OpenPage) -> None:
     await booked(node, await node.user("dave"), "B1", MONDAY, 9, 4)
     page = await at_the_desk(node, open_page, device="phone")
-    await page.evaluate("location.hash = '#/desk'")
     await expect(row(page, "dave")).to_be_in_viewport(ratio=1)
     await act(page, "dave", "absent")
     await page.get_by_role("button", name="Undo").click()
@@ -228,7 +225,6 @@ async def test_front_desk_on_phone_fits_five_rows_and_switches_days(node: Node, 
     for hour in (9, 10):
         await booked(node, dave, "B1", MONDAY, hour)
     page = await at_the_desk(node, open_page, device="phone", language="ru")
-    await page.evaluate("location.hash = '#/desk'")
     rows = page.locator("[data-booking]")
     await expect(rows).to_have_count(5)
     fifth, tabs = await rows.last.bounding_box(), await page.locator("#nav").bounding_box()

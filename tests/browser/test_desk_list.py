@@ -1,7 +1,6 @@
 """Browser tests of the administrator's desk list: bulk add, bulk edit, delete and retire."""
 
-from playwright.async_api import expect
-
+from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import dialog, send, show

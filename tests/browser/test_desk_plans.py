@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_approval import require_approval
 from tests.api.test_front_desk import BOOKINGS, a_clerk
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import accept_dates, assert_accessible, goto_as, row_action

@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_front_desk import a_clerk
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, own_screen, set_clock

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import expect
 
 from deskraft.node.delivery.mail.address_confirmation import RefusalLinks
 from tests.api.conftest import SECRET, Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 import pytest_asyncio
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
+from tests.browser.assertions import expect
 from tests.browser.booking import date_of, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as

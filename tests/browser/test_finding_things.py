@@ -1,8 +1,7 @@
 """Browser tests of what a view puts in sight: search matches, meeting titles, people in order, and the start time."""
 
-from playwright.async_api import expect
-
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, SUNDAY, booked, own_screen
 from tests.browser.test_admin import show
 from tests.browser.test_admin_maintenance import page

@@ -5,21 +5,20 @@ from contextlib import asynccontextmanager
 
 import pytest
 import pytest_asyncio
-from aiohttp.test_utils import TestClient
-from playwright.async_api import expect
 
 from deskraft import scaffold
-from deskraft.api.app import build_app
 from deskraft.api.auth.password_hashing import PasswordHasher
 from deskraft.api.server.bootstrap import bootstrap_cluster
 from deskraft.node.config.cluster_file import load_config
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.versions import VERSIONS
-from tests.api.conftest import CHEAP, CONFIG, PASSWORD, SECRET, Node, _Server, expect_problem
+from tests.api.conftest import CHEAP, CONFIG, PASSWORD, expect_problem
 from tests.api.test_pictures import png
+from tests.browser.assertions import expect
 from tests.browser.booking import open_day
+from tests.browser.conftest import serving
 from tests.browser.owners import MONDAY, called, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as
 
 DRAWING = png(900, 500)
 OFFICES = {
@@ -29,7 +28,7 @@ OFFICES = {
 
 
 @asynccontextmanager
-async def bootstrapped(replica, config_path):
+async def bootstrapped(replica, config_path, port):
     """Yield an in-memory node bootstrapped like a new cluster: from the config file at rules version 1, then upgraded."""
     replica.state.version = VERSIONS[0]
     await bootstrap_cluster(replica, load_config(config_path).bootstrap, PasswordHasher(CHEAP), PASSWORD)
@@ -42,16 +41,14 @@ async def bootstrapped(replica, config_path):
             session_id="",
             timeout_seconds=1.0,
         )
-    async with TestClient(
-        _Server(build_app(replica, SECRET, CONFIG, "n1", password_cost=CHEAP), replica)
-    ) as client:
-        yield Node(client, replica)
+    async with serving(replica, CONFIG, port) as node:
+        yield node
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def fresh(replica, tmp_path):
+async def fresh(replica, tmp_path, node_port):
     scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
-    async with bootstrapped(replica, tmp_path / "cluster.yml") as node:
+    async with bootstrapped(replica, tmp_path / "cluster.yml", node_port) as node:
         yield node
 
 
@@ -59,6 +56,13 @@ async def visit(node, open_page, url="/", **options):
     page = await open_page("about:blank", timezone="Europe/Berlin", **options)
     await set_clock(page, node)
     await page.goto(str(node.client.make_url("/")) + url.removeprefix("/"))
+    return page
+
+
+async def visit_as_admin(node, open_page, route="", **options):
+    page = await open_page("about:blank", timezone="Europe/Berlin", **options)
+    await set_clock(page, node)
+    await goto_as(page, str(node.client.make_url("/")) + route, "admin", PASSWORD)
     return page
 
 
@@ -116,8 +120,7 @@ async def join(node, open_page, link, username, **options):
 @pytest.mark.parametrize("language", ["en", pytest.param("ru", marks=pytest.mark.nightly)])
 async def test_manager_sets_up_office_and_invited_member_books(fresh, open_page, language):
     name, desks, desk = OFFICES[language]
-    page = await visit(fresh, open_page, language=language)
-    await log_in(page, "admin", PASSWORD)
+    page = await visit_as_admin(fresh, open_page, language=language)
     await start(page, name, desks)
     await expect(page.locator(".seat-preview [role=status]")).to_contain_text("40")
     await go_on(page, "plan")
@@ -177,8 +180,7 @@ async def test_going_back_in_setup_wizard_edits_new_space_and_booked_default_spa
 ):
     place = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{MONDAY}T10:00:00Z"}
     await called(fresh, await fresh.admin(), "/api/v1/bookings", place)
-    page = await visit(fresh, open_page, device="phone")
-    await log_in(page, "admin", PASSWORD)
+    page = await visit_as_admin(fresh, open_page, device="phone")
     await start(page, "Office", "A1-A3, Boot")
     await assert_no_sideways_scroll(page)
     await page.locator("#setup-next").click()
@@ -208,8 +210,7 @@ async def test_setup_wizard_creates_meeting_rooms_and_keeps_them_after_going_bac
         (space,) = await managed_spaces(fresh)
         return {seat["label"]: seat.get("capacity") or 0 for seat in space["seats"]}
 
-    page = await visit(fresh, open_page)
-    await log_in(page, "admin", PASSWORD)
+    page = await visit_as_admin(fresh, open_page)
     await page.locator("[name=address]").fill("Ufer 12")
     await page.locator("[name=organisation]").fill("Kanal")
     await page.locator("[name=logo]").set_input_files(
@@ -260,8 +261,7 @@ async def test_setup_wizard_creates_meeting_rooms_and_keeps_them_after_going_bac
 
 
 async def test_setup_wizard_waits_for_uploaded_floor_image_to_decode_before_continuing(fresh, open_page):
-    page = await visit(fresh, open_page)
-    await log_in(page, "admin", PASSWORD)
+    page = await visit_as_admin(fresh, open_page)
     await start(page, "Hub", "A1")
     await go_on(page, "plan")
     await page.evaluate(

@@ -13,7 +13,7 @@ import pytest
 import pytest_asyncio
 import yaml
 from msgspec.structs import replace
-from playwright.async_api import Browser, Page, Route, expect
+from playwright.async_api import Browser, Page, Route
 
 from deskraft.api.app import SERVICES
 from deskraft.api.delivery.events.hub import EventHub
@@ -23,6 +23,7 @@ from deskraft.demo_world import furnish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
 from tests.browser.pages import log_in
@@ -146,13 +147,13 @@ async def assert_small_visit(page: Page, url: str, last_file: str) -> None:
 async def test_first_visit_to_demo_stays_within_network_budget(
     demo: str, open_page: OpenPage, language: str, device: str
 ) -> None:
-    page = await open_page("about:blank", language=language, device=device)
+    page = await open_page("about:blank", language=language, device=device, cold=True)
     await assert_small_visit(page, demo, "/picture")
     await expect(page.locator(".plan-view image")).to_be_visible()
 
 
 async def test_first_visit_to_timeline_stays_within_network_budget(node: Node, open_page: OpenPage) -> None:
-    page = await open_page("about:blank", language="ru")
+    page = await open_page("about:blank", language="ru", cold=True)
     await set_clock(page, node)
     await assert_small_visit(page, str(node.client.make_url("/")), "/timeline.js")
     await expect(page.get_by_role("grid")).to_be_visible()
@@ -223,7 +224,7 @@ async def test_space_name_is_shown_before_script_loads(node: Node, open_page: Op
 
 async def test_floor_plan_is_painted_before_token_and_event_requests(demo: str, open_page: OpenPage) -> None:
     """If the session check and the event stream started earlier, they would delay the largest contentful paint."""
-    page = await open_page("about:blank", device="phone")
+    page = await open_page("about:blank", device="phone", cold=True)
     await page.add_init_script(COUNT_FRAMES)
     async with page.expect_response("**/events?*"):
         await page.goto(demo)
@@ -236,7 +237,7 @@ async def test_first_visit_total_blocking_time_is_within_budget(
 ) -> None:
     """Blocking time is measured in thread CPU time, so other processes do not affect it. The best of three runs counts."""
     for _ in range(3):
-        page = await open_page("about:blank", device="phone")
+        page = await open_page("about:blank", device="phone", cold=True)
         await browser.start_tracing(
             page=page, categories=["devtools.timeline", "disabled-by-default-devtools.timeline"]
         )
@@ -345,7 +346,7 @@ async def test_idle_page_reloads_when_cluster_gains_node(
 @pytest.mark.parametrize("device", ["desktop", "phone"])
 async def test_first_visit_layout_shift_is_within_budget(demo: str, open_page: OpenPage, device: str) -> None:
     """Sum the layout shifts that the browser reports until the network is idle."""
-    page = await open_page("about:blank", device=device)
+    page = await open_page("about:blank", device=device, cold=True)
     await page.add_init_script(COUNT_SHIFTS)
     wire = await Wire.of(page)
     await page.goto(demo)

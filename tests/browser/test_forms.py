@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 
-from playwright.async_api import Page, Route, expect
+from playwright.async_api import Page, Route
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import dialog, send, show

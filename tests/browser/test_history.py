@@ -8,9 +8,10 @@ import io
 from urllib.parse import urlsplit
 
 import pytest_asyncio
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

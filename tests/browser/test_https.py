@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from playwright.async_api import expect
-
 from deskraft.node.config.authority import Authority
 from scripts.tools.cluster.cluster import running_cluster
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import log_in
 from tests.browser.people import PASSWORD, Person

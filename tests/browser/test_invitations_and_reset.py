@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import expect
 
 from tests.api.conftest import Node, expect_problem
 from tests.api.test_password_recovery import NEW, mailed, reached
 from tests.api.test_registration import sends_mail
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

@@ -6,10 +6,10 @@ import json
 from pathlib import Path
 
 import pytest
-from playwright.async_api import expect
 
 import deskraft.api.static_site
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

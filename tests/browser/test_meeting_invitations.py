@@ -7,13 +7,12 @@ import re
 from collections import Counter
 from datetime import datetime
 
-from playwright.async_api import expect
-
 from scripts.tools.servers.mail_server import mail_server
 from tests.api.conftest import PASSWORD
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_meeting_emails import ROOMS, Team
 from tests.api.test_series_changes import starts, take, wait_until
+from tests.browser.assertions import expect
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
 from tests.browser.test_desk_plans import submit

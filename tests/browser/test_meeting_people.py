@@ -1,11 +1,10 @@
 """Browser tests of meeting attendees: colleague search, attendee notifications, and visitors at the front desk."""
 
-from playwright.async_api import expect
-
 from tests.api.conftest import PASSWORD
 from tests.api.test_admin_spaces import good
 from tests.api.test_directory import LISTING, SETTINGS
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, called, own_screen, place, set_clock
 from tests.browser.pages import goto_as
 from tests.browser.test_room_timeline import cell

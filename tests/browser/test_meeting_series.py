@@ -1,11 +1,10 @@
 """Browser tests of a weekly meeting: booking it, then moving, editing, declining and cancelling its dates."""
 
-from playwright.async_api import expect
-
 from tests.api.conftest import PASSWORD
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS, id_of
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
 from tests.browser.test_desk_plans import submit

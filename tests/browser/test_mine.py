@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from playwright.async_api import Locator, Page, expect
+from playwright.async_api import Locator, Page
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import ANOTHER_MACHINE, OpenPage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action, unfold_dates

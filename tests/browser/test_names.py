@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.test_display_names import register
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
@@ -66,8 +66,7 @@ async def test_staff_books_extends_and_ends_booking_for_member(
     node: Node, open_page: OpenPage, language, device
 ) -> None:
     await register(node, "jlee", display_name="Jennifer Lee")
-    page = await at_the_desk(node, open_page, language=language, device=device)
-    await page.evaluate("location.hash = '#/desk?as=seats'")
+    page = await at_the_desk(node, open_page, "desk?as=seats", language=language, device=device)
     hours = page.locator(".desk-row[aria-hidden] span")
     await expect(hours.first).to_have_text("10:00")
     await check_layout(page)
@@ -107,7 +106,7 @@ async def test_login_survives_browser_restart_only_if_keep_logged_in_is_ticked(
     await page.goto(str(node.client.make_url("/#/mine").with_host("127.0.0.1")))
     await page.locator("#login").click()
     await page.get_by_label("Keep me logged in").set_checked(keep)
-    await check_layout(page)
+    await assert_no_sideways_scroll(page)
     await page.locator("[name=username]").fill("alice")
     await page.locator("[name=password]").fill(PASSWORD)
     await page.keyboard.press("Enter")

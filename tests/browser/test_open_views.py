@@ -1,9 +1,8 @@
 """Browser tests of views that follow a change of spaces, passes or limits without a reload."""
 
-from playwright.async_api import expect
-
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, tile
 from tests.browser.owners import MONDAY, called, own_screen
 from tests.browser.test_desk_plans import desk

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import time
 
-from playwright.async_api import expect
-
 from tests.api.conftest import Node
 from tests.api.test_who_is_in import show_to
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, own_screen
 

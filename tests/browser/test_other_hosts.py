@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
 
-from playwright.async_api import expect
-
 from scripts.tools.cluster.cluster import ProcessCluster
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, date_of, day_after
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import log_in

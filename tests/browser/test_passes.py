@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import re
 
-from playwright.async_api import expect
-
 from tests.api.conftest import Node
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, open_day, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen

@@ -8,10 +8,10 @@ from base64 import b64encode
 from struct import pack
 
 import pytest
-from playwright.async_api import expect
 
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
 from tests.api.test_pictures import chunk, png
+from tests.browser.assertions import expect
 from tests.browser.owners import TUESDAY, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 from tests.browser.test_admin import show

@@ -6,18 +6,14 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 
 import pytest_asyncio
-from aiohttp.test_utils import TestClient
-from playwright.async_api import expect
 
-from deskraft.api.app import build_app
-from tests.api.conftest import CHEAP, CONFIG, SECRET, Node, _Server, bootstrap_cluster
+from tests.api.conftest import CONFIG, Node, bootstrap_cluster
 from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
-from tests.browser.conftest import OpenPage
+from tests.browser.assertions import expect
+from tests.browser.conftest import OpenPage, serving
 from tests.browser.owners import own_screen
 from tests.browser.pages import assert_accessible
-
-FULL_BROWSER = True
 
 BODY = example_of("POST", "/api/v1/me/devices")
 CARDBOARD = f"""
@@ -33,13 +29,12 @@ CARDBOARD = f"""
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def public(replica: FakeReplica) -> AsyncIterator[Node]:
+async def public(replica: FakeReplica, node_port: int) -> AsyncIterator[Node]:
     """Yield an in-memory node with an HTTPS `public_url`, which push notifications require."""
     await bootstrap_cluster(replica)
     config = replace(CONFIG, web=replace(CONFIG.web, public_url="https://desks.example"))
-    app = build_app(replica, SECRET, config, "n1", password_cost=CHEAP)
-    async with TestClient(_Server(app, replica)) as client:
-        yield Node(client, replica)
+    async with serving(replica, config, node_port) as node:
+        yield node
 
 
 async def test_push_notifications_are_turned_on_and_off(public: Node, open_page: OpenPage) -> None:

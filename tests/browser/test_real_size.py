@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import expect
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, stage, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import SUNDAY, TUESDAY, called, own_screen

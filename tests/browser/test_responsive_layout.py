@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, stage, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen, set_clock
@@ -69,7 +70,7 @@ async def test_large_space_on_phone_lists_free_seats_first(node: Node, open_page
 async def test_tap_in_large_space_stays_within_cpu_budget(node: Node, open_page: OpenPage) -> None:
     """Script, style and layout work is measured in thread CPU time, so other processes do not affect it. The best of three taps counts."""
     await called(node, await node.admin(), "/api/v1/admin/spaces", LARGE)
-    page = await at_home(node, open_page, "hall", TUESDAY, device="phone")
+    page = await at_home(node, open_page, "hall", TUESDAY, device="phone", cold=True)
     assert await page.locator("*").count() <= MAX_ELEMENTS
     devtools = await page.context.new_cdp_session(page)
     await devtools.send("Performance.enable", {"timeDomain": "threadTicks"})

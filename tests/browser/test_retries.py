@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from playwright.async_api import Route, expect
+from playwright.async_api import Route
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 
 

@@ -1,9 +1,8 @@
 """Browser tests of the rooms timeline: booking by mouse, keyboard and touch, live updates, "Now", and nearest free times."""
 
-from playwright.async_api import expect
-
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, SUNDAY, own_screen, place
 from tests.browser.pages import row_action
 from tests.browser.test_desk_plans import submit

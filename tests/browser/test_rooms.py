@@ -3,12 +3,12 @@
 from datetime import date, timedelta
 
 import pytest
-from playwright.async_api import expect
 
 from tests.api.conftest import PASSWORD
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_rooms import Office
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, set_hours, tile
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import (

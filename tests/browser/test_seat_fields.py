@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import Node
+from tests.browser.assertions import expect
 from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import show

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from playwright.async_api import expect
-
 from tests.api.conftest import Node
 from tests.api.test_factors import ME, access_token, administrator
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen
 from tests.browser.pages import assert_accessible

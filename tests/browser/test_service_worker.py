@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from scripts.tools.cluster.cluster import ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell, date_of, day_after
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, own_screen
 from tests.browser.pages import assert_accessible, log_in, log_out
 from tests.browser.people import PASSWORD, Person
-
-FULL_BROWSER = True
 
 FREE = "[data-state=free]"
 

@@ -7,9 +7,10 @@ import json
 from datetime import timedelta
 from typing import Any
 
-from playwright.async_api import BrowserContext, Page, Route, expect
+from playwright.async_api import BrowserContext, Page, Route
 
 from scripts.tools.cluster.cluster import ProcessCluster
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, date_of, day_after, set_hours, stage, tile
 from tests.browser.conftest import ANOTHER_MACHINE, OpenPage
 from tests.browser.pages import assert_accessible, log_in, log_out

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from playwright.async_api import expect
 
 from deskraft.api.app import SERVICES
 from deskraft.statemachine.limits import BURST_MS
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import CLIENT_SECRET, Visitor, identity_provider
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll

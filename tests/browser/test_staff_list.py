@@ -7,16 +7,16 @@ from pathlib import Path
 import pytest
 import pytest_asyncio
 import yaml
-from playwright.async_api import expect
 
 from deskraft.demo import SAMPLE
 from tests.api.conftest import PASSWORD
 from tests.api.test_personal_invitations import STAFF, import_people
 from tests.api.test_registration import sends_mail
+from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
-from tests.browser.test_first_run import at_step, bootstrapped, managed_spaces, visit
+from tests.browser.test_first_run import at_step, bootstrapped, managed_spaces, visit, visit_as_admin
 
 MAX_ACTIONS = 35
 NAMES = ("Ada", "Boris", "Carla", "Dmitri", "Elena", "Farid", "Greta", "Hugo", "Ines", "Jonas")
@@ -37,11 +37,11 @@ COUNT_ACTIONS = """() => {
 
 
 @pytest_asyncio.fixture(loop_scope="session")
-async def empty_cluster(replica, tmp_path):
+async def empty_cluster(replica, tmp_path, node_port):
     document = yaml.safe_load(SAMPLE.read_text())
     document["bootstrap"]["spaces"] = []
     (tmp_path / "cluster.yml").write_text(yaml.safe_dump(document))
-    async with bootstrapped(replica, tmp_path / "cluster.yml") as node:
+    async with bootstrapped(replica, tmp_path / "cluster.yml", node_port) as node:
         yield node
 
 
@@ -137,8 +137,7 @@ async def test_office_setup_from_empty_cluster_takes_at_most_35_actions(empty_cl
 async def test_people_screen_imports_staff_and_resends_invitation(empty_cluster, open_page, language, device):
     node = empty_cluster
     await sends_mail(node)
-    page = await visit(node, open_page, "#/admin/people", language=language, device=device)
-    await log_in(page, "admin", PASSWORD)
+    page = await visit_as_admin(node, open_page, "#/admin/people", language=language, device=device)
     await page.locator("[data-import=people]").first.click()
     await choose_file(page, STAFF)
     await page.locator("[name=create_groups]").uncheck()
@@ -163,8 +162,7 @@ async def test_person_page_changes_email_address_and_groups(empty_cluster, open_
     node = empty_cluster
     await import_people(node, await node.admin())
     oleg = node.replica.state.user_by_login_key("oleg")
-    page = await visit(node, open_page, f"#/admin/people?id={oleg.id}")
-    await log_in(page, "admin", PASSWORD)
+    page = await visit_as_admin(node, open_page, f"#/admin/people?id={oleg.id}")
     await page.get_by_role("button", name="Change email address").click()
     await page.locator("dialog [name=email]").fill("jo@example.com")
     await page.locator("dialog button.main").click()
@@ -185,10 +183,9 @@ async def test_person_page_changes_email_address_and_groups(empty_cluster, open_
 async def test_import_screen_asks_about_columns_and_counts_rows_that_are_not_staff(
     empty_cluster, open_page, language, device
 ):
-    page = await visit(
+    page = await visit_as_admin(
         empty_cluster, open_page, "#/admin/import?what=people", language=language, device=device
     )
-    await log_in(page, "admin", PASSWORD)
     await page.locator("[name=sync]").check()
     await choose_file(
         page,

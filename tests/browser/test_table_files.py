@@ -8,9 +8,9 @@ import re
 from datetime import date, timedelta
 
 import openpyxl
-from playwright.async_api import expect
 
 from deskraft.api.core.spreadsheet import with_guards
+from tests.browser.assertions import expect
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 from tests.browser.test_admin import show
 from tests.browser.test_admin_maintenance import page

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from playwright.async_api import expect
-
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
 from tests.api.test_rooms import Office
 from tests.api.test_sample_member import add_sample_member
+from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
 from tests.browser.pages import assert_accessible, log_out

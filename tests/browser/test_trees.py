@@ -12,9 +12,10 @@ import re
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, own_screen, set_clock

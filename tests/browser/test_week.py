@@ -9,12 +9,13 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from playwright.async_api import Locator, Page, expect
+from playwright.async_api import Locator, Page
 
 from tests.api.conftest import Node
 from tests.api.test_passes import Office
 from tests.api.test_week import SETTINGS, change_seats
 from tests.api.test_who_is_in import VISIBILITY, show_to
+from tests.browser.assertions import expect
 from tests.browser.booking import bar, stage
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, own_screen

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 
 import pytest
-from playwright.async_api import expect
 
 from tests.api.conftest import Node
 from tests.api.test_who_is_in import VISIBILITY, show_to
+from tests.browser.assertions import expect
 from tests.browser.booking import set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, own_screen
