@@ -50,7 +50,8 @@ OPTIONS = (
     # Messages between processes cost more than drawing these pages and loading them from loopback.
     "--disable-gpu",
     "--in-process-gpu",
-    "--enable-features=NetworkServiceInProcess2",
+    # This replaces Playwright's list, from which the second name comes. It keeps the full browser from calling Google.
+    "--enable-features=NetworkServiceInProcess2,SkipListAccountsWithoutGaiaCookies",
     # A test ends before optimized code has paid for its compilation.
     "--js-flags=--max-opt=1 --min-semi-space-size=16 --no-flush-bytecode",
 )

@@ -80,22 +80,23 @@ AT_REST = """() => Promise.all(document.getAnimations()
 
 # Return only the violations and the number of passes, because the full result is slow to transfer.
 # Style sheets are not preloaded, because no enabled rule reads them.
-RUN_AXE = """async () => {
+RUN_AXE = """async (within) => {
     const options = { resultTypes: ["violations"], selectors: false, preload: { assets: ["media"] } };
-    const { passes, violations } = await axe.run(options);
+    const { passes, violations } = await axe.run(within || document, options);
     return { passes: passes.length, violations };
 }"""
 
 
-async def assert_accessible(page: Page) -> None:
+async def assert_accessible(page: Page, within: str = "") -> None:
     """Assert that axe-core, with all its rules, finds no violations once the page's animations have finished.
 
     axe-core is injected through the debugger, which is exempt from the content security policy, so the page is checked as it is served.
+    The selector `within` limits the check to what has changed since the test checked the whole screen.
     """
     if not await page.evaluate("'axe' in window"):
         await page.evaluate(f"{AXE.axe_script}; null")
     await page.evaluate(AT_REST)
-    results = await page.evaluate(RUN_AXE)
+    results = await page.evaluate(RUN_AXE, within)
     assert results["passes"], "nothing was looked at"
     result = [
         f"{each['id']} ({each['impact']}): {each['help']}\n  "
@@ -111,6 +112,11 @@ async def assert_no_sideways_scroll(page: Page) -> None:
         "[document.scrollingElement.scrollWidth, document.scrollingElement.clientWidth]"
     )
     assert widths[0] <= widths[1], f"{widths[0]} px wide in a window of {widths[1]} px"
+
+
+async def skip_random_delays(page: Page) -> None:
+    """Make the open page read at once where it would wait a random time to spread the load of many pages."""
+    await page.evaluate("() => { Math.random = () => 0; }")
 
 
 async def accept_dates(page: Page) -> None:

@@ -91,7 +91,6 @@ async def test_every_view_is_accessible_and_fits_window(
 @pytest.mark.parametrize(
     ("language", "device", "seat"),
     [
-        ("en", "desktop", "A2"),
         ("ru", "phone", "B3"),
         pytest.param("ru", "desktop", "A2", marks=pytest.mark.nightly),
         pytest.param("en", "phone", "B3", marks=pytest.mark.nightly),

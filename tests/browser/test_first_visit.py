@@ -144,12 +144,15 @@ async def assert_small_visit(page: Page, url: str, last_file: str) -> None:
 
 
 @pytest.mark.parametrize(("language", "device"), [("ru", "desktop"), ("en", "phone")])
-async def test_first_visit_to_demo_stays_within_network_budget(
+async def test_first_visit_to_demo_stays_within_network_and_layout_shift_budgets(
     demo: str, open_page: OpenPage, language: str, device: str
 ) -> None:
     page = await open_page("about:blank", language=language, device=device, cold=True)
+    await page.add_init_script(COUNT_SHIFTS)
     await assert_small_visit(page, demo, "/picture")
     await expect(page.locator(".plan-view image")).to_be_visible()
+    shifts = await page.evaluate("shifts")
+    assert sum(each["value"] for each in shifts) <= MAX_SHIFT, shifts
 
 
 async def test_first_visit_to_timeline_stays_within_network_budget(node: Node, open_page: OpenPage) -> None:
@@ -341,20 +344,6 @@ async def test_idle_page_reloads_when_cluster_gains_node(
     async with streams_cut(node):
         await expect(page.locator("html")).to_have_attribute("data-members", re.compile("127.0.0.1:8004"))
     await expect(page.locator(FREE).first).to_be_visible()
-
-
-@pytest.mark.parametrize("device", ["desktop", "phone"])
-async def test_first_visit_layout_shift_is_within_budget(demo: str, open_page: OpenPage, device: str) -> None:
-    """Sum the layout shifts that the browser reports until the network is idle."""
-    page = await open_page("about:blank", device=device, cold=True)
-    await page.add_init_script(COUNT_SHIFTS)
-    wire = await Wire.of(page)
-    await page.goto(demo)
-    await expect(page.locator(FREE).first).to_be_visible()
-    while not wire.at_rest():
-        await page.wait_for_timeout(50)
-    shifts = await page.evaluate("shifts")
-    assert sum(each["value"] for each in shifts) <= MAX_SHIFT, shifts
 
 
 async def test_page_works_unbundled(unbundled: Node, open_page: OpenPage) -> None:

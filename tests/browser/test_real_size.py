@@ -9,6 +9,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar, stage, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import SUNDAY, TUESDAY, called, own_screen
+from tests.browser.pages import skip_random_delays
 from tests.browser.test_responsive_layout import at_home
 
 WINDOWS = {"desktop": (1280, 800), "phone": (390, 844)}
@@ -82,6 +83,7 @@ async def test_live_update_mutates_only_affected_desk(
     await add_office(node, 1000, plan=plan)
     bob = await node.user("bob")
     page = await at_home(node, open_page, "hub", TUESDAY, device=device)
+    await skip_random_delays(page)
     await book(node, bob, "D1", TUESDAY)
     # The updated count of free desks shows that the page's event stream is connected.
     await expect(page.locator(".book-count")).to_have_text("999 of 1000 desks free")

@@ -25,7 +25,7 @@ async def test_demo_tour_is_offered_once_and_can_be_reopened(
         hint = page.get_by_role("region", name=f"Tip {number} of {HINTS}")
         await expect(hint).to_be_visible()
         await expect(page.locator(".tour-at")).to_be_in_viewport()
-        await assert_accessible(page)
+        await assert_accessible(page, within="#tour, .tour-at" if number > 1 else "")
         await hint.get_by_role("button", name="Next" if number < HINTS else "Done").click()
     await expect(page.locator("#tour, .tour-at")).to_have_count(0)
     await page.reload()

@@ -19,7 +19,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar, stage
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, own_screen
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, skip_random_delays
 
 WEDNESDAY, THURSDAY = "2026-11-25", "2026-11-26"
 PHONE = {"width": 390, "height": 780}
@@ -129,6 +129,7 @@ async def test_team_is_on_the_first_screen_live_and_sitting_near_takes_three_tap
     phone = await phone_of(office, open_page)
     page = phone.page
     await expect(phone.day(TUESDAY)).to_be_visible()
+    await skip_random_delays(page)
     await office.book(2, 11, "A3", token=office.bob)
     await expect(phone.day(TUESDAY).locator(".face")).to_have_text("BO")
     await expect(phone.day(TUESDAY)).to_be_in_viewport(ratio=1)

@@ -12,7 +12,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, own_screen
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, skip_random_delays
 
 SEATS = "/api/v1/admin/spaces/hq/seats"
 
@@ -74,7 +74,7 @@ async def test_page_reads_only_its_own_seats_and_only_for_changes_of_its_day(
     lists = {url.partition("/api/v1/")[2] for url in urls if re.search(r"/spaces(\?|$)", url)}
     assert lists == {"spaces?seats_of=hq"}
 
-    await page.evaluate("() => { Math.random = () => 0; }")  # Each spread read starts at once.
+    await skip_random_delays(page)
     reads: list[str] = []
     page.on("request", lambda request: reads.append(request.url))
     await booked(node, bob, "A2", "2026-12-08", 8)
