@@ -113,7 +113,7 @@ async def test_login_throttling_survives_leader_kill(cluster: ProcessCluster) ->
             code = "unavailable"
             while code in ("unavailable", "outcome-unknown"):
                 code = (await stranger.log_in(node.url, "annie", "wrong one"))[1]
-            assert code == "too-many-attempts" or time.monotonic() > delayed_until, (node.node_id, code)
+            assert code == "too-many-attempts" or time.monotonic() > delayed_until, (node.id, code)
         known = {**body, "device_token": tokens["device_token"]}
         assert (await ann.request("POST", f"{others[1].url}/api/v1/auth/login", known))[0] == 200, (
             "her own device"

@@ -27,8 +27,8 @@ from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,
     ProcessCluster,
+    patched,
     running_cluster,
-    with_constants,
 )
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, receiving, responding
@@ -36,11 +36,13 @@ from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, 
 NOTICE_SECONDS = 60.0  # The first retry comes within 6 s, and the second within 18 s.
 SOON_SECONDS = 30.0
 POLL_SECONDS = 0.1
-SHORT_PAUSES = {
-    "deskraft.node.delivery.sink_scheduler.RETRY_BASE_MS": 100,
-    "deskraft.node.delivery.sink_scheduler.AWAY_BASE_SECONDS": 0.1,
-    "deskraft.node.delivery.transports.DELIVERY_SECONDS": 5.0,
-}
+SHORT_PAUSES = """
+import functools
+from deskraft.node.delivery import sink_scheduler
+from deskraft.node.delivery.transports import factory
+sink_scheduler.RETRY_BASE_MS, sink_scheduler.AWAY_BASE_SECONDS = 500, 0.1
+factory.WebhookPoster = functools.partial(factory.WebhookPoster, total_seconds=3.0)
+"""
 STARTS = datetime.now(UTC).replace(minute=0, second=0, microsecond=0) + timedelta(days=2)
 
 
@@ -123,18 +125,16 @@ async def about(receiver: Receiver, ids: list[str], seconds: float = NOTICE_SECO
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
-    "pauses", [pytest.param(SHORT_PAUSES, id="short"), pytest.param({}, id="real", marks=pytest.mark.nightly)]
+    "pauses", [pytest.param(SHORT_PAUSES, id="short"), pytest.param("", id="real", marks=pytest.mark.nightly)]
 )
-async def test_webhooks_and_broker_get_all_events_despite_failures(
-    tmp_path: Path, pauses: dict[str, float]
-) -> None:
+async def test_webhooks_and_broker_get_all_events_despite_failures(tmp_path: Path, pauses: str) -> None:
     async with nats_server(tmp_path) as broker, receiving() as everything, receiving() as neva:
         outside = {
             "nats": {"servers": [broker.url]},
             "outbox": {"webhook_allow": [f"127.0.0.1:{everything.port}", f"127.0.0.1:{neva.port}"]},
         }
         async with (
-            running_cluster(tmp_path, extra=outside, program=with_constants(pauses)) as cluster,
+            running_cluster(tmp_path, extra=outside, program=(*patched(pauses), "node")) as cluster,
             Client(cluster.urls) as admin,
         ):
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)

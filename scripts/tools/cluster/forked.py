@@ -95,6 +95,7 @@ class Template:
                 cwd=ROOT,
                 env={**self._environment, "PYTHONUNBUFFERED": "1"},
                 stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL,
                 pass_fds=[listener.fileno()],
                 start_new_session=True,
             )
