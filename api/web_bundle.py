@@ -9,7 +9,7 @@ Only the formatter's output style is supported: an import or export starts and e
 so the first test that starts a node finds it. rJSmin and rCSSmin remove comments and spaces. Names are not minified: that needs
 a parser, and compression achieves most of the saving.
 
-A bundle may depend on earlier bundles, which run before it and store their modules in the first bundle's object `shared`. The
+A bundle may depend on earlier bundles, which run before it and store the modules that it needs in the first bundle's object `shared`. The
 first bundle includes the translations that its scripts use. A later bundle gets the remaining translations, except those that
 it defers to the next bundle.
 """
@@ -36,6 +36,7 @@ _EXPORT = re.compile(
 )
 _MODULE_WORDS = re.compile(r"^(?:import|export)\b.*", re.MULTILINE)
 _EXPORT_ALL = re.compile(r'^export \* from "(?P<path>[^"]+)";$', re.MULTILINE)
+_FROM = re.compile(r' from "([^"]+)";')
 # Matches a backtick or brace in JavaScript code, or a whole comment, string or regex, inside which those characters are ignored.
 _CODE_TOKEN = re.compile(
     r"""
@@ -101,7 +102,15 @@ class Bundle:
         bodies = {_name(path): body for path, body in self._bodies.items()}
         parts += _modules(bodies, [_name(path) for path in self._shared])
         imported = [path for path in self._shared if _name(path) in scripts]
-        own, shared = (", ".join(map(_name, paths)) for paths in (self._bodies, imported))
+        wanted_later = {
+            _resolved(path, relative)
+            for path in sources.keys() - {*self._bodies, *self._shared}
+            for relative in _FROM.findall(sources[path])
+        }
+        own, shared = (
+            ", ".join(map(_name, paths))
+            for paths in ([path for path in self._bodies if path in wanted_later], imported)
+        )
         if earlier is None:
             parts.append(f"export const shared = {{ {own} }};")
         else:

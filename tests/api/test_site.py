@@ -99,7 +99,7 @@ def test_every_module_is_in_exactly_one_bundle() -> None:
 
 
 def test_modules_are_bundled_in_dependency_order() -> None:
-    """Each module becomes a function that returns its exports. Comments and indentation are removed."""
+    """Each module becomes a minified function that returns its exports. Only modules that a later bundle imports are shared."""
     sources = {
         "app.js": 'import translate, { one as first } from "./lib/words.js";\n',
         "lib/words.js": "// Words.\nexport const one = 1;\n",
@@ -111,6 +111,7 @@ def test_modules_are_bundled_in_dependency_order() -> None:
         'import en from "./en.json" with { type: "json" };\n\nfunction start() {\n  translate("a.b", all, en);\n}\n\nstart();\n'
     )
     sources["lib/words.js"] += "\n/** The second. */\nexport function two() {}\n\nexport default { one };\n"
+    sources["later.js"] = 'import { two } from "./lib/words.js";\n'
     sources["en.json"] = '{"a.b": "said", "a.c": "not said", "c.d": "not said"}'
     first = Bundle(sources, "app.js")
     assert first.text.split("\n") == [
@@ -120,7 +121,7 @@ def test_modules_are_bundled_in_dependency_order() -> None:
         "const app = (()=>{const all=lib_words;const{one:first,two}=lib_words;const en=en;"
         'function start(){translate("a.b",all,en);}',
         "start();return{};})();",
-        "export const shared = { lib_words, app };",
+        "export const shared = { lib_words };",
     ]
 
 
