@@ -10,6 +10,6 @@ import views from "./screens/admin/index.js";
 learn({ en, ru });
 // The admin views are hidden from the header, because others.js adds a single link for all of them.
 deliver(
-  views.map((each) => ({ ...each, hidden: true })),
+  views.map((view) => ({ title: view.path.replace("/", "."), needs: "admin", hidden: true, ...view })),
   "admin",
 );

@@ -223,8 +223,8 @@ async def test_admin_gives_group_reserved_zone_and_limits(
     await send(page, "Save")
     await expect(page.locator("[data-space=berlin]")).to_contain_text("At most 10 hours a week")
     await page.get_by_role("button", name="Suspend booking").click()
-    await dialog(page).get_by_label("From").fill("2026-12-01")
-    await dialog(page).get_by_label("To", exact=True).fill("2026-12-14")
+    await dialog(page).get_by_label("First day").fill("2026-12-01")
+    await dialog(page).get_by_label("Last day").fill("2026-12-14")
     await send(page, "Suspend booking")
     await expect(page.locator("main")).to_contain_text("Booking is suspended from")
     own = node.replica.state.accounts.own_limits[annie]

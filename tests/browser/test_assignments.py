@@ -60,7 +60,7 @@ async def test_fixed_desk_is_assigned_then_freed_for_a_day_taken_back_and_unassi
     await expect(own.locator("[data-released]")).to_have_count(0)
     await own.get_by_role("button", name="Days off" if language == "en" else "Меня не будет").click()
     await own.locator("dialog input").first.fill("2026-11-25")
-    await own.locator("dialog footer .danger").click()
+    await own.locator("dialog .admin-send .danger").click()
     await expect(own.locator("[data-released='2026-11-25']")).to_be_visible()
     await own.goto(url + f"#/book?space=hq&date={TUESDAY}")
     mine = own.locator(".book-stage [data-state=mine]:visible")

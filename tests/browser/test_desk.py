@@ -96,6 +96,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
     await act(page, "carol", "cancel")
     await page.locator("dialog .admin-send .danger").click()
     await expect(row(page, "carol")).to_have_count(0)
+    await expect(page.locator("dialog")).to_have_count(0)  # Until then, the last Undo is that of the move.
     await page.get_by_role("button", name=words["back"]).last.click()
     await expect(row(page, "carol")).to_contain_text("16:00")
 

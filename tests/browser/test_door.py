@@ -141,7 +141,7 @@ async def test_staff_sets_up_kiosk_and_prints_qr_codes(node: Node, open_page: Op
     await form.locator("input").first.fill("Phone booth")
     await form.locator("select").select_option("B1")
     await form.get_by_role("button", name="Add").click()
-    link = await page.locator("dialog .address input").input_value()
+    link = await page.locator("dialog input.secret").input_value()
     await assert_accessible(page)
     await page.keyboard.press("Escape")
     row = page.locator("[data-kiosk]")

@@ -131,7 +131,7 @@ async def test_calendar_link_works_until_revoked(node: Node, open_page: OpenPage
     field = page.get_by_label("My bookings", exact=True)
     first = await field.input_value()
     await page.get_by_role("button", name="Copy: My bookings").click()
-    await expect(page.locator("#toasts")).to_contain_text("copied")
+    await expect(page.locator("#toasts")).to_contain_text("Copied")
     assert await page.evaluate("navigator.clipboard.readText()") == first
     assert booking["id"] in await (await node.get(urlsplit(first).path)).text()
     await make.click()

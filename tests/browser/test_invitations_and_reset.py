@@ -68,13 +68,8 @@ async def test_api_token_is_created_and_revoked(node: Node, open_page: OpenPage,
     await box.locator("[value='bookings:read']").check()
     await assert_accessible(page)
     await box.get_by_role("button", name=create).click()
-    token = await page.locator("dialog input[name=token]").input_value()
-    await (
-        page.locator("dialog", has=page.locator("[name=token]"))
-        .locator("footer")
-        .get_by_role("button", name=close)
-        .click()
-    )
+    token = await page.locator("dialog input.secret").input_value()
+    await page.locator("dialog .admin-send").get_by_role("button", name=close).click()
     await expect(page.locator("dialog")).to_have_count(0)
     await expect(page.locator("[data-token]")).to_contain_text("Lights")
     assert (await node.get(ME, token)).status == 200

@@ -25,7 +25,7 @@ async def test_admin_issues_service_account_token_and_rotates_signing_key(
     await box.get_by_label("view bookings and desks").check()
     await box.get_by_label("Berlin").check()
     await box.get_by_role("button", name="Create").click()
-    token = await box.locator("[name=token]").input_value()
+    token = await box.locator("input.secret").input_value()
     await expect(box).to_have_count(1)
     await page.keyboard.press("Escape")
     assert [(await node.get(f"/api/v1/spaces/{each}", token)).status for each in ("berlin", "hq")] == [

@@ -3,6 +3,7 @@
 import { keepLanguage } from "./account_locale.js";
 import { apiRequest, Problem } from "./api.js";
 import { late, others } from "./others.js";
+import { api } from "./requests.js";
 import { BROWSER, endBy, signIn } from "./session.js";
 
 /** POST without authentication, and retry with a proof of work if the server demands one. Throws Problem. */
@@ -12,6 +13,9 @@ export const requestWithProof = (path, body) =>
     await others();
     return requestWithProof(path, { ...body, proof: await late.solve(problem) });
   });
+
+/** Fetch the ways to log in and to register. */
+export const authOptions = () => api.get("/api/v1/auth/options", {}, { signed: false });
 
 /** Log in with a password. Throws Problem. */
 export const logIn = (login, password) => signIn(BROWSER, { login, password });
@@ -32,7 +36,7 @@ export async function register(login, password, name = "", invitation = undefine
 export const logOut = () =>
   endBy(async () => {
     try {
-      await apiRequest("POST", "/api/v1/auth/logout");
+      await api.post("/api/v1/auth/logout");
     } catch (error) {
       // 401 means that the session has already ended
       if (!(error instanceof Problem) || error.status !== 401) throw error;

@@ -1,8 +1,8 @@
 // Dialogs, menus, and the confirmation prompt for unsaved changes.
 
-import { byId, el, find, findAll, icon } from "./dom.js";
+import { byId, el, find, findAll } from "./dom.js";
 import { translate } from "./i18n.js";
-import { busy } from "./ui.js";
+import { busy, button, iconButton } from "./ui.js";
 import { guardFields, unsavedIn } from "./unsaved.js";
 
 // Selector for the button of a submission in progress, which may itself navigate and must not be interrupted.
@@ -88,27 +88,14 @@ function replaceOpenDialog(next) {
 export function dialog({ title, content, actions = [], guarded = false, sticky = false, over = false }) {
   dialogs += 1;
   const heading = el("h2", { text: title, id: `dialog-${dialogs}` });
-  const buttons = actions.map(({ text, kind = "", act = () => true }) => {
-    const button = el("button", { type: "button", class: kind, text });
-    button.addEventListener("click", async () => {
-      if (await busy(button, async () => (await act(box)) ?? true)) box.close();
-    });
-    return button;
-  });
+  const buttons = actions.map(({ text, kind, act = () => true }) =>
+    button(text, async () => ((await act(box)) ?? true) && box.close(), kind),
+  );
   const dismiss = async () => {
     if (await mayLeave(box)) box.close();
   };
   const tray = el("div", { class: "toasts", "aria-live": "polite" });
-  const shut = el(
-    "button",
-    {
-      type: "button",
-      class: "quiet only shut",
-      "aria-label": translate("ui.close"),
-      on: { click: dismiss },
-    },
-    icon("close"),
-  );
+  const shut = iconButton("close", translate("ui.close"), dismiss, { class: "quiet only shut" });
   const box = el(
     "dialog",
     { "aria-labelledby": heading.id },
@@ -152,6 +139,32 @@ export function dialog({ title, content, actions = [], guarded = false, sticky =
   return box;
 }
 
+/** Resolve when a dialog has closed. */
+export const whenClosed = (box) => new Promise((done) => box.addEventListener("close", done));
+
+/** Return a form's `submit` listener, which runs `work` while the form's button is busy. */
+export const submitting = (work) => (event) => {
+  event.preventDefault();
+  busy(event.submitter, work);
+};
+
+/**
+ * Ask a question on top of any open dialog. `answers` are its buttons, as [value, text, kind]. Resolves with the chosen
+ * value, or with undefined if the dialog is dismissed.
+ */
+export async function ask(title, content, answers) {
+  let chosen;
+  const actions = answers.map(([value, text, kind]) => ({
+    text,
+    kind,
+    act: () => {
+      chosen = value;
+    },
+  }));
+  await whenClosed(dialog({ title, content, actions, over: true }));
+  return chosen;
+}
+
 /** Resolve with whether `scope` may be closed or redrawn. Prompts the user if it has unsaved changes. */
 export async function mayLeave(scope = document.body) {
   if (!unsavedIn(scope).length) return true;
@@ -186,7 +199,7 @@ export async function navigate({ oldURL }, show) {
  * Show a confirmation dialog and resolve with true if the user confirms, else false. `danger` marks an irreversible
  * action; `confirm` and `refuse` are the button labels.
  */
-export function confirmDialog(
+export async function confirmDialog(
   text,
   {
     danger = false,
@@ -196,13 +209,9 @@ export function confirmDialog(
     content = /** @type {Node | null} */ (null),
   } = {},
 ) {
-  return new Promise((resolve) => {
-    let yes = false;
-    const act = () => {
-      yes = true;
-    };
-    const actions = [{ text: refuse }, { text: confirm, kind: danger ? "danger" : "main", act }];
-    const box = dialog({ title, content: el("div", {}, el("p", { text }), content), actions, over: true });
-    box.addEventListener("close", () => resolve(yes));
-  });
+  const answers = [
+    [false, refuse],
+    [true, confirm, danger ? "danger" : "main"],
+  ];
+  return Boolean(await ask(title, el("div", {}, el("p", { text }), content), answers));
 }

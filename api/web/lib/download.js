@@ -1,6 +1,8 @@
 // Downloads of files that are generated in the browser.
 
+import { delimiter } from "./csv.js";
 import { el } from "./dom.js";
+import { api } from "./requests.js";
 
 /** Make the browser download a string or Blob as a file. */
 export function saveFile(text, type, name) {
@@ -8,9 +10,12 @@ export function saveFile(text, type, name) {
   const address = URL.createObjectURL(
     new Blob([mark, text], { type: typeof text === "string" ? `${type};charset=utf-8` : type }),
   );
-  const link = el("a", { href: address, download: name, hidden: true });
-  document.body.append(link);
-  link.click();
-  link.remove();
+  el("a", { href: address, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(address), 60_000); // delayed, as the download may still be reading the blob
+}
+
+/** Download a table from the API as `name`, in the format "csv" or "xlsx". */
+export async function saveExport(path, query, name, format) {
+  const body = await api.get(path, { ...query, format, delimiter: delimiter() }, { slow: true });
+  saveFile(body, format === "csv" ? "text/csv" : body.type, `${name}.${format}`);
 }

@@ -7,7 +7,8 @@
 
 import { doubt, firstIndex, heard, origins, Problem } from "./api.js";
 import { onClock, pause } from "./clock.js";
-import { fresh, hasLapsed, onReturn, onUser, renew, token, user } from "./session.js";
+import { Listeners } from "./listeners.js";
+import { bearer, fresh, hasLapsed, onReturn, onUser, renew, user } from "./session.js";
 
 const SILENCE_MS = 40_000; // reconnect after this much silence; nodes send a heartbeat every 15 s
 const PAUSE_MS = 300;
@@ -15,8 +16,8 @@ const MAX_PAUSE_MS = 3_000;
 const PLACE = "place";
 
 const followers = new Set();
-const resets = new Set();
-const reopened = new Set();
+const resets = new Listeners();
+const reopened = new Listeners();
 let place = sessionStorage.getItem(PLACE) || ""; // the last event ID, stored so that the stream resumes after a reload
 let running = null;
 let asked = []; // the event types that the open stream requested
@@ -45,15 +46,10 @@ export const followOwn = (types, onEvent) =>
   });
 
 /** Call `listener` when events were missed, so that it can reload its data. Returns a function that unsubscribes. */
-export function onReset(listener) {
-  resets.add(listener);
-  return () => resets.delete(listener);
-}
+export const onReset = resets.add;
 
 /** Call `listener` whenever the event stream reconnects after a disconnect. */
-export const onReopened = (listener) => {
-  reopened.add(listener);
-};
+export const onReopened = reopened.add;
 
 /** Open the event stream. Earlier subscriptions are only collected, so that one request serves the whole first screen. */
 export function beginToFollow() {
@@ -111,10 +107,9 @@ async function run(control) {
     try {
       if (!hasLapsed()) await fresh();
       if (hasLapsed()) return; // The stream restarts after the login or the logout.
-      /** @type {Record<string, string>} */
-      const headers = token() ? { Authorization: `Bearer ${token()}` } : {};
+
       const answer = await fetch(`${members[at % members.length]}/api/v1/events?${query()}`, {
-        headers,
+        headers: bearer(),
         cache: "no-store",
         priority: "low", // the stream never ends, and page load does not depend on it
         signal: AbortSignal.any([control.signal, cut.signal]),
@@ -122,7 +117,7 @@ async function run(control) {
       if (answer.status === 401) await renew();
       else if (answer.ok) {
         heard();
-        if (wasCut) for (const listener of reopened) listener();
+        if (wasCut) reopened.call();
         for await (const message of messages(answer.body?.getReader(), alive)) {
           wait = PAUSE_MS;
           if (!control.signal.aborted) take(message);
@@ -177,7 +172,7 @@ function take({ id, event, data }) {
   // Reload on a server reset, or if the first stream starts at a later log index than an earlier read, which may be
   // stale.
   if (event === "reset" || (begins && first !== null && Number(id.split(".")[0]) > first)) {
-    for (const listener of resets) listener();
+    resets.call();
   } else if (data) {
     const message = JSON.parse(data);
     for (const each of [...followers]) if (concerns(each, message)) each.onEvent(message);

@@ -1,6 +1,6 @@
 // A drop area for choosing a file. An invisible file input covers it, so the browser handles both clicks and drops.
 
-import { el, svg } from "./dom.js";
+import { el, iconOf } from "./dom.js";
 import { translate } from "./i18n.js";
 
 const UPLOAD = "M12 16V5M7.5 9L12 4.5 16.5 9M5 20h14";
@@ -12,7 +12,7 @@ export function fileDrop(input, hint = "") {
     "label",
     { class: "file-drop" },
     input,
-    svg("svg", { class: "icon", viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: UPLOAD })),
+    iconOf(UPLOAD),
     name,
     hint && el("small", { text: hint }),
   );

@@ -4,14 +4,13 @@
 //
 // Web Crypto is available only over HTTPS or on localhost. Elsewhere the user has to log in again.
 
-import { apiRequest, origins } from "./api.js";
+import { hex, origins } from "./api.js";
 import { BASE_PATH } from "./base_path.js";
+import { api } from "./requests.js";
 import { BROWSER, fetchFromOrigin, handOverBy, home, isRemembered, onUser, PAGE, user } from "./session.js";
 
 const ECDSA = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const STORE = "hand-over";
-
-const hex = (bytes) => [...new Uint8Array(bytes)].map((each) => each.toString(16).padStart(2, "0")).join("");
 
 const result = (request) =>
   new Promise((done, failed) => {
@@ -52,8 +51,7 @@ async function bind() {
 async function prove() {
   const kept = await stored((store) => store.get(STORE));
   if (!kept || kept.id !== user()?.id) return null;
-  const post = async (path, body) =>
-    (await apiRequest("POST", `${BROWSER}/${path}`, { body, headers: PAGE, signed: false })).body;
+  const post = (path, body) => api.post(`${BROWSER}/${path}`, body, { headers: PAGE, signed: false });
   const { challenge } = await post("challenge", {});
   const signature = await crypto.subtle.sign(ECDSA, kept.privateKey, new TextEncoder().encode(challenge));
   return post("hand-over", { grant: kept.grant, challenge, signature: hex(signature) });

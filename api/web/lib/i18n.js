@@ -9,13 +9,14 @@ import en from "../locales/en.json" with { type: "json" };
 import ru from "../locales/ru.json" with { type: "json" };
 import { fetchFile } from "./api.js";
 import { byId } from "./dom.js";
+import { Listeners } from "./listeners.js";
 
 export const KEPT = "language";
 // Matches spaces that must be non-breaking in Russian: before a dash and after a one-letter word.
 const GLUED = / (?=—)|(?<=(?:^|[\s(«])[авикосуя]) /gi;
 /** @type {Record<string, Record<string, any>>} */
 const dictionaries = { ru, en };
-const listeners = new Set();
+const listeners = new Listeners();
 /** @type {[string, string, string][]} */
 // each entry is [language code, name, dictionary URL]
 const files = JSON.parse(document.documentElement.dataset.languages || "[]");
@@ -96,10 +97,8 @@ async function speak(code) {
   if (wanted !== code) return; // another language was chosen during the fetch
   now = code;
   document.documentElement.lang = code;
-  for (const listener of listeners) listener(code);
+  listeners.call(code);
 }
 
 /** Call `listener` whenever the UI language changes. */
-export const onLanguage = (listener) => {
-  listeners.add(listener);
-};
+export const onLanguage = listeners.add;

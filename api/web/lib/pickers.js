@@ -1,16 +1,20 @@
 // Date and weekday form inputs, and a date picker with previous-day and next-day buttons.
 
 import { DatePicker } from "./date_picker.js";
-import { el, icon } from "./dom.js";
+import { el } from "./dom.js";
 import { WEEKDAYS } from "./facts.js";
 import { translate } from "./i18n.js";
-import { daysAfter, inWords } from "./time.js";
+import { dayName, daysAfter, inWords } from "./time.js";
+import { iconButton } from "./ui.js";
 
 const A_MONDAY = "2024-01-01";
 
 /** Return the localized name of a weekday: "Mon" for "mon", or "Monday" with the style "long". */
 export const weekdayName = (name, style = "short") =>
   inWords(daysAfter(A_MONDAY, WEEKDAYS.indexOf(name)), { weekday: style });
+
+/** Convert a local time such as "09:30" to minutes since midnight. */
+export const minutesOf = (time) => 60 * Number(time.slice(0, 2)) + Number(time.slice(3));
 
 export const dateInput = (attributes = {}) =>
   el("input", { type: "date", min: "2000-01-01", max: "2100-12-31", ...attributes });
@@ -35,21 +39,22 @@ export function weekdayPicker(legend, chosen) {
   };
 }
 
+/** Format a range of dates: "Dec 1, 2026 – Dec 3, 2026". */
+export const datesText = ({ first, last }) =>
+  first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
+
 /** A date picker with previous-day and next-day buttons. */
 export class DayStepper extends DatePicker {
   constructor(onChange) {
     super(onChange);
     const arrow = (days, drawing, label) =>
-      el(
-        "button",
-        {
-          type: "button",
-          class: "only",
-          "aria-label": label,
-          title: label,
-          on: { click: () => onChange(daysAfter(this.value, days)) },
+      iconButton(
+        drawing,
+        label,
+        () => {
+          onChange(daysAfter(this.value, days));
         },
-        icon(drawing),
+        { class: "only" },
       );
     this.previous = arrow(-1, "left", translate("parts.previousDay"));
     this.next = arrow(1, "right", translate("parts.nextDay"));

@@ -7,6 +7,7 @@ import { fetchFromOrigin, isAsking } from "./api.js";
 import { byId, el, findAll } from "./dom.js";
 import { onReopened } from "./event_stream.js";
 import { translate } from "./i18n.js";
+import { button } from "./ui.js";
 
 const LOOK_MS = 10_000; // poll interval during an upgrade; jitter up to doubles it to spread the load
 const UNUSED_MS = 60_000;
@@ -72,11 +73,6 @@ function isUsed() {
 
 function offer(state) {
   if (byId("renewal")) return;
-  const button = el("button", {
-    type: "button",
-    class: "quiet",
-    text: translate("app.renew"),
-    on: { click: () => renew(state) },
-  });
-  byId("main").before(el("p", { id: "renewal", role: "status" }, translate("app.renewed"), button));
+  const reload = button(translate("app.renew"), () => renew(state), "quiet");
+  byId("main").before(el("p", { id: "renewal", role: "status" }, translate("app.renewed"), reload));
 }

@@ -1,7 +1,9 @@
 // Light and dark themes. The theme follows the system setting until the user picks one, which is saved in localStorage.
 
+import { Listeners } from "./listeners.js";
+
 const KEPT = "theme";
-const listeners = new Set();
+const listeners = new Listeners();
 
 export const THEMES = ["auto", "light", "dark"];
 
@@ -21,13 +23,11 @@ export function useTheme(chosen) {
     document.documentElement.dataset.theme = chosen;
     localStorage.setItem(KEPT, chosen);
   }
-  for (const listener of listeners) listener();
+  listeners.call();
 }
 
 /** Call `listener` whenever the user picks a theme. */
-export const onTheme = (listener) => {
-  listeners.add(listener);
-};
+export const onTheme = listeners.add;
 
 const kept = localStorage.getItem(KEPT) ?? "";
 if (THEMES.includes(kept)) document.documentElement.dataset.theme = kept;

@@ -2,9 +2,11 @@
 // the browser's. API timestamps carry the space's UTC offset, so the local time is read directly from the string. Time
 // zone conversion is needed only for UTC timestamps (events) and for times outside the displayed day.
 
+import { WEEKDAYS } from "./facts.js";
 import { language, locale, translate } from "./i18n.js";
+import { Listeners } from "./listeners.js";
 
-const DAY_MS = 24 * 3600 * 1000;
+export const DAY_MS = 24 * 3600 * 1000;
 const CITIES = {
   "Europe/Moscow": "Москва",
   "Europe/Kaliningrad": "Калининград",
@@ -47,7 +49,7 @@ export const inWords = (date, fields) =>
 export const clock = (instant) => instant.slice(11, 16);
 
 const TIME_FORMAT = "time-format"; // The localStorage key of the account's choice, which the first screen needs at once.
-const formatListeners = new Set();
+const formatListeners = new Listeners();
 const hasTwelveHours = (name) => formatOf(name, { hour: "numeric" }).resolvedOptions().hour12;
 const twelveHours = new Map(); // By UI language.
 
@@ -71,10 +73,10 @@ export function useTimeFormat(format) {
   chosenFormat = format;
   if (format) localStorage.setItem(TIME_FORMAT, format);
   else localStorage.removeItem(TIME_FORMAT);
-  if (before !== isTwelve()) for (const listener of formatListeners) listener();
+  if (before !== isTwelve()) formatListeners.call();
 }
 
-export const onTimeFormat = (listener) => formatListeners.add(listener);
+export const onTimeFormat = formatListeners.add;
 
 /** Format an API timestamp, or a local time such as "14:00" or "14:00:30", for the reader: "14:00" or "2:00 PM". */
 export function timeName(time) {
@@ -178,18 +180,23 @@ export const later = (instant, minutes, zone) => localText(Date.parse(instant) +
 export const today = (zone) => dateOf(localText(Date.now(), zone));
 
 /** Add `days` to an ISO date and return the new ISO date. */
-export function daysAfter(date, days) {
-  const day = new Date(`${date}T00:00Z`);
-  day.setUTCDate(day.getUTCDate() + days);
-  return dateOf(day.toISOString());
-}
+export const daysAfter = (date, days) => dateOf(new Date(Date.parse(date) + days * DAY_MS).toISOString());
 
 /** Format an API timestamp as a date and time, without time zone conversion. */
 export const momentName = (instant) => `${dayName(instant)}, ${timeName(instant)}`;
 
 let ownZone = "";
-const zoneHere = () => (ownZone ||= Intl.DateTimeFormat().resolvedOptions().timeZone);
+/** Return the browser's time zone. */
+export const zoneHere = () => (ownZone ||= Intl.DateTimeFormat().resolvedOptions().timeZone);
 const here = (instant) => localText(Date.parse(instant), zoneHere());
+
+/** Return whether two things with `starts_at` and `ends_at` overlap, or are less than `gapMs` apart. */
+export const overlaps = (one, other, gapMs = 0) =>
+  Date.parse(one.starts_at) < Date.parse(other.ends_at) + gapMs &&
+  Date.parse(other.starts_at) < Date.parse(one.ends_at) + gapMs;
+
+/** Return the weekday of an ISO date or an API timestamp, as one of `WEEKDAYS`. */
+export const weekdayId = (date) => WEEKDAYS[(new Date(dateOf(date)).getUTCDay() + 6) % 7];
 
 /** @type {string[]} */
 let zonesInUse = [];

@@ -3,7 +3,7 @@
 import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon } from "./dom.js";
 import { knows, translate } from "./i18n.js";
-import { Dismissed } from "./session.js";
+import { Dismissed, needLogIn } from "./session.js";
 import { durationName, localMoment } from "./time.js";
 
 const TOAST_MS = 6_000;
@@ -39,26 +39,13 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
     clearTimeout(timer);
     timer = setTimeout(away, all.length || kind === "bad" ? ACTING_MS : TOAST_MS);
   };
-  for (const each of all)
-    box.append(
-      el("button", {
-        type: "button",
-        class: "quiet",
-        text: each.text,
-        on: {
-          click: () => {
-            away();
-            each.act();
-          },
-        },
-      }),
-    );
+  const closing = (act) => () => {
+    away();
+    return act();
+  };
   box.append(
-    el(
-      "button",
-      { type: "button", class: "quiet only", "aria-label": translate("ui.close"), on: { click: away } },
-      icon("close"),
-    ),
+    ...all.map((each) => button(each.text, closing(each.act), "quiet")),
+    iconButton("close", translate("ui.close"), away),
   );
   // Pause the auto-dismiss timer while the toast is hovered or focused.
   for (const event of ["mouseenter", "focusin"]) box.addEventListener(event, () => clearTimeout(timer));
@@ -137,6 +124,20 @@ export async function busy(button, work) {
     button?.removeAttribute("aria-busy");
   }
 }
+
+/** Build a button that runs `work` through `busy`. `content` is a text or nodes, and `kind` the CSS class. */
+export const button = (content, work, kind = "", attributes = {}) =>
+  el(
+    "button",
+    { type: "button", class: kind, on: { click: (event) => busy(event.currentTarget, work) }, ...attributes },
+    content,
+  );
+
+/** Build a button that shows only an icon, and has `label` as its name. */
+export const iconButton = (name, label, work, attributes = {}) =>
+  button(icon(name), work, "quiet only", { "aria-label": label, title: label, ...attributes });
+
+export const logInButton = (attributes = {}) => button(translate("app.logIn"), needLogIn, "main", attributes);
 
 /** Build an empty-state message, with buttons or links for the next step. */
 export const empty = (text, ...actions) => el("div", { class: "empty" }, el("p", { text }), actions);

@@ -45,7 +45,6 @@ _FOR_MEMBERS: Facts = {
 }
 # These have their own module, which only the administration's bundle includes.
 _FOR_ADMINISTRATORS: Facts = {
-    "ATTRIBUTES": get_args(Attribute),  # These are also keys of the administration's texts.
     "BOOKING_REPORT_CUTS": booking_report.BY,
     "DATE_FIELDS": DATE_FIELDS,
     "DATE_ORDERS": ORDERS,

@@ -2,7 +2,7 @@
 //
 // Inside its SVG group, a desk is centred on (0, 0) and its shorter side has the length SIDE, whatever the plan's unit.
 
-import { svg } from "../dom.js";
+import { fill, svg } from "../dom.js";
 import { centreOf, SIDE, slant } from "./geometry.js";
 
 const SQUARE_FONT = 27; // maximum label font size on a square desk
@@ -80,7 +80,8 @@ export function drawDesk(group, box, label, usual, withChair) {
   );
   const transform = `rotate(${box.turn ?? 0})`;
   group.setAttribute("transform", transformOf(box));
-  group.replaceChildren(
+  fill(
+    group,
     svg("rect", { x: -width / 2, y: -height / 2, width, height, rx: 14 * shrink, transform }),
     words,
     mark,

@@ -79,8 +79,3 @@ export const pictureBox = ({ units, width, height }) => ({
   width: units * 100,
   height: (units * 100 * height) / width,
 });
-
-/** Return the attributes of an SVG `rect` that draws the box. */
-export function rectOf({ x, y, width, height, turn = 0 }) {
-  return { x, y, width, height, transform: `rotate(${turn} ${x + width / 2} ${y + height / 2})` };
-}

@@ -1,8 +1,9 @@
 // A zoomable SVG view that initially fits its container. Panning uses native scrolling, which provides momentum,
 // keyboard control and scroll bars, and lets a swipe on an unzoomed plan scroll the page.
 
-import { el, icon, svg } from "../dom.js";
+import { el, svg } from "../dom.js";
 import { translate } from "../i18n.js";
+import { iconButton } from "../ui.js";
 
 const STEP = 1.6;
 const FITTED_PIXELS = 77; // maximum size of a typical desk's side before zooming
@@ -28,18 +29,7 @@ export class Viewport {
       this.sheet,
     );
     const button = (name, words, by) =>
-      el(
-        "button",
-        {
-          type: "button",
-          class: "quiet only",
-          title: words,
-          "aria-label": words,
-          data: { zoom: name },
-          on: { click: () => this.zoomBy(by) },
-        },
-        icon(name),
-      );
+      iconButton(name, words, () => this.zoomBy(by), { data: { zoom: name } });
     this.buttons = el(
       "div",
       { class: "plan-zoom" },

@@ -1,13 +1,11 @@
 // The account card for linking single sign-on identities. It is shown only if the cluster has identity providers.
 
-import { apiRequest } from "../../lib/api.js";
 import { BASE_PATH } from "../../lib/base_path.js";
-import { card, labelled } from "../../lib/components.js";
-import { confirmDialog, dialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { acts, card, item, itemList, riskyButton, rowButton } from "../../lib/components.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { renew } from "../../lib/session.js";
-import { busy, problemText } from "../../lib/ui.js";
+import { field, form } from "../admin/forms.js";
 import { passwordField } from "./password.js";
 
 const PATH = "/api/v1/me/identities";
@@ -21,7 +19,7 @@ export const hasPassword = () => withPassword;
 export async function showIdentities(container) {
   withPassword = true;
   // Ignore errors: the other cards report them, and nodes on an older release lack this endpoint.
-  const { body } = await apiRequest("GET", PATH).catch(() => ({ body: null }));
+  const body = await api.get(PATH).catch(() => null);
   if (!body?.providers.length) return;
   withPassword = body.has_password;
   const rows = body.providers.map((provider) =>
@@ -34,53 +32,30 @@ export async function showIdentities(container) {
   const password = container.querySelector(".card.password");
   password.hidden = !withPassword;
   container.querySelector(".identities")?.remove();
-  password.after(card("identities", translate("sso.title"), el("ul", { class: "items" }, rows)));
+  password.after(card("identities", translate("sso.title"), itemList(rows)));
 }
 
 function row({ id, name }, linked, container) {
-  const text = translate(linked ? "sso.unlink" : "sso.link");
   const unlink = async () => {
-    if (!(await confirmDialog(translate("sso.unlinkSure", { name }), { danger: true, confirm: text })))
-      return;
-    await apiRequest("DELETE", `${PATH}/${id}`);
+    await api.delete(`${PATH}/${id}`);
     if (await renew()) await showIdentities(container);
   };
-  const button = el("button", {
-    type: "button",
-    text,
-    "aria-label": `${text}: ${name}`,
-    on: { click: () => busy(button, linked ? unlink : () => link(id, name)) },
-  });
-  return el(
-    "li",
-    { class: "item" },
-    el(
-      "div",
-      { class: "what" },
-      el("strong", { text: name }),
-      el("span", { text: translate(linked ? "sso.linked" : "sso.notLinked") }),
-    ),
-    !linked || linked.by_user ? el("div", { class: "acts" }, button) : null,
-  );
+  const action = linked
+    ? linked.by_user &&
+      riskyButton(translate("sso.unlink"), name, translate("sso.unlinkSure", { name }), unlink, "")
+    : rowButton(translate("sso.link"), name, () => link(id, name));
+  return item({}, name, [translate(linked ? "sso.linked" : "sso.notLinked")], null, acts(action));
 }
 
 function link(id, name) {
   const begin = async (password) =>
-    location.assign(
-      BASE_PATH + (await apiRequest("POST", `${PATH}/${id}`, { body: { password } })).body.path,
-    );
+    location.assign(BASE_PATH + (await api.post(`${PATH}/${id}`, { password })).path);
   if (!withPassword) return begin("");
   const password = passwordField("current-password");
-  const notice = el("p", { class: "problem", role: "alert" });
-  const act = async () => {
-    await begin(password.value()).catch((problem) => {
-      notice.textContent = problemText(problem); // show the error inline, inside the dialog
-    });
-    return false;
-  };
-  return dialog({
+  return form({
     title: `${translate("sso.link")}: ${name}`,
-    content: el("div", { class: "stack" }, labelled(translate("sso.passwordHere"), password.field), notice),
-    actions: [{ text: translate("admin.dismiss") }, { text: translate("join.next"), kind: "main", act }],
+    content: field(translate("sso.passwordHere"), password.field),
+    send: translate("join.next"),
+    work: () => begin(password.value()).then(() => null), // The dialog stays until the provider's page has loaded.
   });
 }

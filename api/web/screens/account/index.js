@@ -3,16 +3,27 @@
 // Each section loads its own data and shows its own errors, so one failing section leaves the others usable. With a
 // one-time password, only the password, sessions and data sections work; the others show the API's error.
 
-import { apiRequest } from "../../lib/api.js";
-import { card, chip, labelled, placeholder, trouble } from "../../lib/components.js";
-import { confirmDialog, dialog } from "../../lib/dialog.js";
-import { clear, el, icon } from "../../lib/dom.js";
+import {
+  acts,
+  card,
+  chip,
+  item,
+  itemList,
+  linkButton,
+  loadInto,
+  placeholder,
+  riskyButton,
+  rowButton,
+} from "../../lib/components.js";
+import { el, find, icon } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { endBy, user } from "../../lib/session.js";
 import { localMoment, nearMoment } from "../../lib/time.js";
-import { busy, problemText, toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
+import { exactInput, field, form } from "../admin/forms.js";
 import { factorsCard } from "../factors/card.js";
 import { hasPassword, showIdentities } from "./identities.js";
 import { messagesCard } from "./messages.js";
@@ -33,11 +44,12 @@ const PARTS = {
   notifications: () => [messagesCard(), pushCard()],
   security(container) {
     const sessions = el("div", {}, placeholder(2));
+    const reloadSessions = loadInto(sessions, sessionList);
     showIdentities(container);
     return [
-      passwordCard(() => loadSessions(sessions)),
+      passwordCard(reloadSessions),
       factorsCard(() => {
-        loadSessions(sessions);
+        reloadSessions();
         container.querySelector(".card.tokens").replaceWith(tokensCard());
       }),
       sessionsCard(sessions),
@@ -77,118 +89,61 @@ function show(container, parameters) {
 // Sessions card.
 
 function sessionsCard(list) {
-  const everywhere = el("button", {
-    type: "button",
-    class: "danger",
-    text: translate("account.everywhere"),
-    on: {
-      click: () =>
-        busy(everywhere, async () => {
-          if (
-            !(await confirmDialog(translate("account.everywhereSure"), {
-              danger: true,
-              confirm: translate("account.everywhere"),
-            }))
-          )
-            return;
-          await endBy(() => apiRequest("POST", "/api/v1/auth/logout-everywhere", { body: {} }));
-        }),
-    },
-  });
-  loadSessions(list);
+  const everywhere = riskyButton(
+    translate("account.everywhere"),
+    null,
+    translate("account.everywhereSure"),
+    () => endBy(() => api.post("/api/v1/auth/logout-everywhere", {})),
+  );
   return card(
     "sessions",
     translate("account.sessions"),
     el("p", { class: "quiet", text: translate("account.sessionsHint") }),
     list,
-    el(
-      "div",
-      { class: "acts" },
-      el("a", { class: "button", href: "#/security", text: translate("admin.security") }),
-      everywhere,
-    ),
+    acts(linkButton(translate("admin.security"), "#/security"), everywhere),
   );
 }
 
-async function loadSessions(list) {
-  try {
-    const { body } = await apiRequest("GET", "/api/v1/me/sessions");
-    const newest = body.items.sort(
-      (one, other) =>
-        Number(other.current) - Number(one.current) || other.refreshed_at.localeCompare(one.refreshed_at),
-    );
-    clear(list).append(
-      el(
-        "ul",
-        { class: "items" },
-        newest.map((each) => sessionRow(each, list)),
-      ),
-    );
-  } catch (problem) {
-    clear(list).append(trouble(problem, () => loadSessions(list)));
-  }
+async function sessionList(reload) {
+  const { items } = await api.get("/api/v1/me/sessions");
+  items.sort(
+    (one, other) => other.current - one.current || other.refreshed_at.localeCompare(one.refreshed_at),
+  );
+  return itemList(items.map((each) => sessionRow(each, reload)));
 }
 
-function sessionRow(session, list) {
-  const since = localMoment(session.created_at);
-  const end = el("button", {
-    type: "button",
-    class: "danger",
-    "aria-label": `${translate("account.end")}: ${translate("account.since", { when: since })}`,
-    text: translate("account.end"),
-    on: {
-      click: () =>
-        busy(end, async () => {
-          await apiRequest("DELETE", `/api/v1/me/sessions/${encodeURIComponent(session.id)}`);
-          toast(translate("account.ended"));
-          await loadSessions(list);
-          list.querySelector("button")?.focus();
-        }),
-    },
-  });
-  return el(
-    "li",
-    { class: "item", data: { session: session.id } },
-    el(
-      "div",
-      { class: "what" },
-      el("strong", { text: translate(session.current ? "account.here" : "account.elsewhere") }),
-      el("span", { text: translate("account.since", { when: since }) }),
-      session.address ? el("span", { text: originText(session) }) : null,
-      el("span", {
-        class: "quiet",
-        text: translate("account.until", {
-          seen: nearMoment(session.refreshed_at),
-          until: nearMoment(session.expires_at),
-        }),
-      }),
-    ),
-    session.current ? chip("good", "●", translate("account.current")) : el("div", { class: "acts" }, end),
+function sessionRow(session, reload) {
+  const since = translate("account.since", { when: localMoment(session.created_at) });
+  const end = async () => {
+    await api.delete(`/api/v1/me/sessions/${encodeURIComponent(session.id)}`);
+    toast(translate("account.ended"));
+    await reload();
+    find(document, "[data-session] button")?.focus();
+  };
+  return item(
+    { session: session.id },
+    translate(session.current ? "account.here" : "account.elsewhere"),
+    [since, session.address && originText(session)],
+    translate("account.until", {
+      seen: nearMoment(session.refreshed_at),
+      until: nearMoment(session.expires_at),
+    }),
+    session.current
+      ? chip("good", "●", translate("account.current"))
+      : acts(rowButton(translate("account.end"), since, end, "danger")),
   );
 }
 
 // Data export and account deletion.
 
 function dataCard() {
-  const button = el(
-    "button",
-    { type: "button", on: { click: () => busy(button, download) } },
-    icon("download"),
-    translate("account.export"),
-  );
-  const erase = el("button", {
-    type: "button",
-    class: "danger",
-    text: translate("account.erase"),
-    on: { click: openErase },
-  });
   return card(
     "data",
     translate("account.data"),
     el("p", { class: "quiet", text: translate("account.dataHint") }),
-    el("div", { class: "acts" }, button),
+    acts(button([icon("download"), translate("account.export")], download)),
     el("p", { class: "quiet", text: translate("account.eraseHint") }),
-    el("div", { class: "acts" }, erase),
+    acts(button(translate("account.erase"), openErase, "danger")),
   );
 }
 
@@ -197,16 +152,16 @@ function dataCard() {
  * there are more than MAX_PARTS pages, the file keeps its `next` cursor.
  */
 async function download() {
-  const { body: whole } = await apiRequest("GET", EXPORT);
+  const whole = await api.get(EXPORT);
   for (let part = 1; whole.next && part < MAX_PARTS; part += 1) {
-    const { body } = await apiRequest("GET", `${EXPORT}?cursor=${encodeURIComponent(whole.next)}`);
+    const body = await api.get(EXPORT, { cursor: whole.next });
     for (const list of ["bookings", "series"]) whole[list].push(...body[list]);
     Object.assign(whole.histories, body.histories);
     whole.next = body.next;
   }
   if (whole.next) toast(translate("account.exportCut"), { kind: "bad" });
   saveFile(`${JSON.stringify(whole, null, 2)}\n`, "application/json", "deskraft-export.json");
-  toast(translate("account.exported", { count: whole.bookings.length }));
+  toast(translate("history.csvSaved", { count: whole.bookings.length }));
 }
 
 /**
@@ -214,45 +169,23 @@ async function download() {
  * password if they have one, which protects an unattended screen.
  */
 function openErase() {
-  const login = el("input", {
-    type: "text",
-    autocomplete: "off",
-    autocapitalize: "none",
-    spellcheck: "false",
-  });
+  const login = exactInput("login");
   const password = passwordField("current-password");
-  const notice = el("p", { class: "problem", role: "alert" });
-  const content = el(
-    "div",
-    { class: "stack" },
-    el("p", { text: translate("account.eraseSure") }),
-    labelled(translate("account.typeLogin", { login: user().login }), login),
-    hasPassword() && labelled(translate("account.password"), password.field),
-    notice,
-  );
-  const opened = dialog({
+  form({
     title: translate("account.eraseTitle"),
-    content,
-    actions: [
-      { text: translate("admin.dismiss") },
-      {
-        text: translate("account.eraseDo"),
-        kind: "danger",
-        act: async () => {
-          try {
-            await endBy(() => apiRequest("DELETE", "/api/v1/me", { body: { password: password.value() } }));
-          } catch (problem) {
-            notice.textContent = problemText(problem); // show the error inline, inside the dialog
-            return false;
-          }
-          toast(translate("account.erased"));
-          return true;
-        },
-      },
+    content: [
+      el("p", { text: translate("account.eraseSure") }),
+      field(translate("account.typeLogin", { login: user().login }), login),
+      hasPassword() && field(translate("app.password"), password.field),
     ],
+    send: translate("account.eraseDo"),
+    danger: true,
+    async work() {
+      await endBy(() => api.delete("/api/v1/me", { password: password.value() }));
+      toast(translate("account.erased"));
+    },
   });
-  /** @type {any} */
-  const confirm = opened.querySelector("footer .danger");
+  const confirm = find(/** @type {HTMLFormElement} */ (login.form), ".danger");
   const look = () => {
     confirm.disabled = login.value.trim() !== user()?.login || (hasPassword() && !password.value());
   };

@@ -1,14 +1,17 @@
-// The change-password card. Its fields allow pasting and are annotated for password managers. The server checks
-// password strength, and the page shows a localized reason for a rejection.
+// Password fields, the card with a form around them, and the change-password card. The fields allow pasting and are
+// annotated for password managers. The server checks password strength, and the page shows a localized reason for a
+// rejection.
 
-import { apiRequest } from "../../lib/api.js";
-import { card, labelled } from "../../lib/components.js";
-import { clear, el } from "../../lib/dom.js";
+import { acts, card, errorLine, reportIn } from "../../lib/components.js";
+import { submitting } from "../../lib/dialog.js";
+import { el } from "../../lib/dom.js";
 import { MAX_PASSWORD, MIN_PASSWORD } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
-import { busy, problemText, toast } from "../../lib/ui.js";
+import { button, problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
+import { exactInput, field } from "../admin/forms.js";
 
 const WEAK = {
   characters: "account.weakLength",
@@ -20,93 +23,92 @@ const WEAK = {
 
 /** Build a password input with a button that shows or hides the password. */
 export function passwordField(autocomplete, attributes = {}) {
-  const input = el("input", {
-    type: "password",
-    autocomplete,
-    required: true,
-    maxlength: 1024,
-    autocapitalize: "none",
-    spellcheck: "false",
-    ...attributes,
-  });
-  const show = el("button", {
-    type: "button",
-    class: "quiet",
-    "aria-pressed": "false",
-    text: translate("account.show"),
-    on: {
-      click: () => {
-        const shown = input.type === "text";
-        input.type = shown ? "password" : "text";
-        show.setAttribute("aria-pressed", String(!shown));
-      },
+  const input = exactInput(null, { type: "password", autocomplete, maxlength: 1024, ...attributes });
+  const show = button(
+    translate("admin.show"),
+    () => {
+      const shown = input.type === "text";
+      input.type = shown ? "password" : "text";
+      show.setAttribute("aria-pressed", String(!shown));
     },
-  });
+    "quiet",
+    { "aria-pressed": "false" },
+  );
   return {
     input,
     field: el("span", { class: "with-button" }, input, show),
     value: () => input.value,
-    clear: () => {
-      input.value = "";
-    },
   };
+}
+
+/** Build the labelled field in which the user chooses a password. */
+export function newPasswordField(label = translate("app.newPassword")) {
+  const password = passwordField("new-password", {
+    name: "new",
+    minlength: MIN_PASSWORD,
+    maxlength: MAX_PASSWORD,
+  });
+  return { ...password, node: field(label, password.field, translate("account.rule")) };
+}
+
+/**
+ * Build a card with a form whose submit button is labelled `press`. Submitting calls `send()`, and any error is shown
+ * below the fields.
+ */
+export function formCard(name, title, fields, press, send) {
+  const notice = errorLine();
+  const submit = submitting(() => reportIn(notice, send, reasonOf));
+  return card(
+    name,
+    title,
+    el(
+      "form",
+      { class: "stack", on: { submit } },
+      fields,
+      notice,
+      acts(el("button", { type: "submit", class: "main", text: press })),
+    ),
+  );
 }
 
 /** Build the change-password card. `onChanged` is called after a change, which ends the user's other sessions. */
 export function passwordCard(onChanged) {
-  const [old, fresh] = [
-    passwordField("current-password", { name: "old" }),
-    passwordField("new-password", { name: "new", minlength: MIN_PASSWORD, maxlength: MAX_PASSWORD }),
-  ];
-  const notice = el("p", { class: "problem", role: "alert" });
-  const change = el("button", { type: "submit", class: "main", text: translate("account.change") });
-  const form = el(
-    "form",
-    { class: "stack" },
-    el("input", {
-      type: "text",
-      name: "username",
-      autocomplete: "username",
-      value: user().login,
-      readonly: true,
-      hidden: true,
-    }), // the hidden username field is for password managers
-    labelled(translate("account.oldPassword"), old.field),
-    labelled(
-      translate("account.newPassword"),
-      fresh.field,
-      el("span", { class: "quiet", text: translate("account.rule") }),
-    ),
-    notice,
-    el("div", { class: "acts" }, change),
-  );
-  guard(form, () => fresh.value() !== ""); // check only the new password, as the current one may be autofilled
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    busy(change, async () => {
-      clear(notice);
-      try {
-        await apiRequest("POST", "/api/v1/me/password", {
-          body: { old_password: old.value(), new_password: fresh.value() },
-        });
-      } catch (problem) {
-        if (!["weak-password", "wrong-password"].includes(problem.code)) throw problem;
-        notice.textContent = reasonOf(problem);
-        (problem.code === "weak-password" ? fresh : old).input.focus();
-        return;
-      }
-      old.clear();
-      fresh.clear();
-      toast(translate("account.changed"));
-      onChanged();
-    });
+  const old = passwordField("current-password", { name: "old" });
+  const fresh = newPasswordField(translate("account.newPassword"));
+  // The hidden username field is for password managers.
+  const login = el("input", {
+    type: "text",
+    name: "username",
+    autocomplete: "username",
+    value: user().login,
+    readonly: true,
+    hidden: true,
   });
-  return card("password", translate("account.passwordTitle"), form);
+  const change = async () => {
+    await api
+      .post("/api/v1/me/password", { old_password: old.value(), new_password: fresh.value() })
+      .catch((problem) => {
+        (problem.code === "weak-password" ? fresh : old).input.focus();
+        throw problem;
+      });
+    old.input.value = fresh.input.value = "";
+    toast(translate("account.changed"));
+    onChanged();
+  };
+  const made = formCard(
+    "password",
+    translate("app.password"),
+    [login, field(translate("account.oldPassword"), old.field), fresh.node],
+    translate("account.change"),
+    change,
+  );
+  guard(made, () => fresh.value() !== ""); // check only the new password, as the current one may be autofilled
+  return made;
 }
 
 /** Return a localized explanation of why a password was rejected. */
-export function reasonOf(problem) {
-  const detail = problem.body.errors?.[0]?.detail || "";
+function reasonOf(problem) {
+  const detail = problem.body?.errors?.[0]?.detail || "";
   const word = Object.keys(WEAK).find((each) => detail.includes(each));
   return problem.code === "weak-password" && word ? translate(WEAK[word]) : problemText(problem);
 }

@@ -2,43 +2,32 @@
 // the browser.
 
 import { saveLocale } from "../../lib/account_locale.js";
-import { card, labelled } from "../../lib/components.js";
+import { card } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { choice, el } from "../../lib/dom.js";
 import { language, languages, switchLanguage, translate } from "../../lib/i18n.js";
 import { THEMES, theme, useTheme } from "../../lib/theme.js";
 import { chosenTimeFormat, useTimeFormat } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
+import { field } from "../admin/forms.js";
 
 /** Build the card with the language, time format and theme selectors. */
 export function lookCard() {
-  const select = (options, chosen, onChoose) => {
-    const field = el(
-      "select",
-      {},
-      options.map(([value, text, lang]) => el("option", { value, text, lang, selected: value === chosen })),
-    );
-    field.addEventListener("change", () => onChoose(field.value, field));
-    return field;
-  };
+  const select = (options, chosen, onChoose) =>
+    choice(options, chosen, { on: { change: ({ target }) => onChoose(target.value, target) } });
+  const tongue = select(languages(), language(), async (code) => {
+    if (await mayLeave()) await busy(null, () => switchLanguage(code));
+    tongue.value = language();
+  });
+  for (const option of tongue.options) option.lang = option.value;
   return card(
     "look",
     translate("account.look"),
     el(
       "div",
       { class: "row" },
-      labelled(
-        translate("account.language"),
-        select(
-          languages().map(([code, name]) => [code, name, code]),
-          language(),
-          async (code, field) => {
-            if (await mayLeave()) await busy(null, () => switchLanguage(code));
-            field.value = language();
-          },
-        ),
-      ),
-      labelled(
+      field(translate("app.language"), tongue),
+      field(
         translate("account.timeFormat"),
         select(
           ["", "24", "12"].map((format) => [format, translate(`account.timeFormat.${format || "auto"}`)]),
@@ -50,12 +39,12 @@ export function lookCard() {
           },
         ),
       ),
-      labelled(
+      field(
         translate("account.theme"),
         select(
           THEMES.map((each) => [each, translate(`account.theme.${each}`)]),
           theme(),
-          (chosen) => useTheme(chosen),
+          useTheme,
         ),
       ),
     ),

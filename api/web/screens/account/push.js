@@ -4,45 +4,31 @@
 // The browser subscribes for the page's origin with the cluster's public key, and the service worker (sw.js) displays
 // the notifications. Logging out ends the subscription.
 
-import { apiRequest } from "../../lib/api.js";
-import { card, placeholder } from "../../lib/components.js";
-import { clear, el } from "../../lib/dom.js";
+import { acts, loadingCard } from "../../lib/components.js";
+import { el } from "../../lib/dom.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
-import { busy, toast } from "../../lib/ui.js";
+import { api } from "../../lib/requests.js";
+import { button, toast } from "../../lib/ui.js";
 
 const PATH = "/api/v1/me/devices";
 
 /** Build the card that turns push notifications on or off for this browser. */
-export function pushCard() {
-  const body = el("div", {}, placeholder(1));
-  busy(null, () => load(body));
-  return card(
-    "push",
-    translate("push.title"),
-    el("p", { class: "quiet", text: translate("push.hint") }),
-    body,
-  );
-}
+export const pushCard = () => loadingCard("push", content);
 
-async function load(body) {
-  const { public_key: key, items } = (await apiRequest("GET", PATH)).body;
+async function content(reload) {
+  const { public_key: key, items } = await api.get(PATH);
   const registration = await navigator.serviceWorker?.getRegistration();
-  if (!key || !registration?.pushManager) {
-    clear(body).append(el("p", { text: translate("push.none") }));
-    return;
-  }
+  if (!key || !registration?.pushManager) return el("p", { text: translate("push.none") });
   const now = await registration.pushManager.getSubscription();
   const device = now && items.find(({ endpoint }) => endpoint === now.endpoint);
   const turn = async () => {
     if (device) {
       await now.unsubscribe();
-      await apiRequest("DELETE", `${PATH}/${encodeURIComponent(device.id)}`);
+      await api.delete(`${PATH}/${encodeURIComponent(device.id)}`);
     } else await subscribe(registration.pushManager, now, key);
-    await load(body);
+    await reload();
   };
-  const button = el("button", { type: "button", text: translate(device ? "push.off" : "push.on") });
-  button.addEventListener("click", () => busy(button, turn));
-  clear(body).append(button);
+  return acts(button(translate(device ? "push.off" : "push.on"), turn));
 }
 
 async function subscribe(manager, before, key) {
@@ -55,5 +41,5 @@ async function subscribe(manager, before, key) {
     return;
   }
   const { endpoint, keys } = made.toJSON();
-  await apiRequest("POST", PATH, { body: { endpoint, ...keys, language: apiLanguage() } });
+  await api.post(PATH, { endpoint, ...keys, language: apiLanguage() });
 }

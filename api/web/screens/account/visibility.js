@@ -1,52 +1,48 @@
-// The setting for who, besides staff, can see where the user sits. The default is nobody.
+// The settings for who, besides staff, can see where the user sits, and for being listed in the people directory.
 
-import { apiRequest } from "../../lib/api.js";
-import { card, labelled, placeholder, trouble } from "../../lib/components.js";
-import { clear, el } from "../../lib/dom.js";
+import { loadingCard } from "../../lib/components.js";
+import { choice, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { busy, toast } from "../../lib/ui.js";
-import { directoryField } from "./directory.js";
+import { check, field } from "../admin/forms.js";
 
 const PATH = "/api/v1/me/visibility";
+const DIRECTORY = "/api/v1/me/directory";
 const CHOICES = ["nobody", "groups", "everybody"];
 
 /** Build the seat visibility card, which loads its own data. */
-export function visibilityCard() {
-  const body = el("div", {}, placeholder(1));
-  load(body);
-  return card(
-    "visibility",
-    translate("visibility.title"),
-    el("p", { class: "quiet", text: translate("visibility.hint") }),
-    body,
-  );
-}
-
-async function load(body) {
-  try {
-    const { shown_to: chosen } = (await apiRequest("GET", PATH)).body;
-    const select = el(
-      "select",
+export const visibilityCard = () =>
+  loadingCard("visibility", async () => {
+    const [{ shown_to: chosen }, { directory, listed }] = await Promise.all([
+      api.get(PATH),
+      api.get(DIRECTORY),
+    ]);
+    const select = choice(
+      CHOICES.map((each) => [each, translate(`visibility.${each}`)]),
+      chosen,
       { name: "visibility" },
-      CHOICES.map((each) =>
-        el("option", { value: each, text: translate(`visibility.${each}`), selected: each === chosen }),
-      ),
     );
-    // Send every change in order, and revert the select if a request fails, so that it ends up showing the stored
-    // value.
-    let [stored, sending] = [chosen, Promise.resolve()];
-    select.addEventListener("change", () => {
-      const wanted = select.value;
-      sending = sending.then(async () => {
-        if (await busy(select, () => apiRequest("PUT", PATH, { body: { shown_to: wanted } }))) {
-          stored = wanted;
-          toast(translate("deputies.saved"));
-        } else if (select.value === wanted) select.value = stored;
-      });
+    const box = el("input", { type: "checkbox", name: "listed", checked: listed });
+    saveOnChange(select, "value", (value) => api.put(PATH, { shown_to: value }));
+    saveOnChange(box, "checked", (value) => api.put(DIRECTORY, { listed: value }));
+    // The opt-out is shown if the directory lists everyone or the user has opted out.
+    return [
+      field(translate("visibility.title"), select),
+      (directory === "everyone" || !listed) && check(translate("visibility.listed"), box),
+    ];
+  });
+
+/** Send every change of the input's `property` in order, and revert it if a request fails, so that it shows the stored value. */
+function saveOnChange(input, property, send) {
+  let [stored, sending] = [input[property], Promise.resolve()];
+  input.addEventListener("change", () => {
+    const wanted = input[property];
+    sending = sending.then(async () => {
+      if (await busy(input, () => send(wanted))) {
+        stored = wanted;
+        toast(translate("admin.saved"));
+      } else if (input[property] === wanted) input[property] = stored;
     });
-    const listed = await directoryField();
-    clear(body).append(labelled(translate("visibility.title"), select), listed ?? "");
-  } catch (problem) {
-    clear(body).append(trouble(problem, () => load(body)));
-  }
+  });
 }

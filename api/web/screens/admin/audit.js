@@ -1,12 +1,16 @@
 // The audit log screen: administrators' actions as sentences, each with its raw record.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { load, ValidationError } from "../../lib/components.js";
+import { submitting } from "../../lib/dialog.js";
+import { choice, clear, el, fill } from "../../lib/dom.js";
 import { knows } from "../../lib/i18n.js";
+import { api, filled } from "../../lib/requests.js";
+import { go } from "../../lib/route.js";
 import { searchKey } from "../../lib/search.js";
-import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
+import { labelOf, spaceName, spaces } from "../../lib/spaces.js";
 import { nearMoment } from "../../lib/time.js";
-import { button, choice, field, frame, href, load, t, ValidationError } from "./common.js";
+import { button } from "../../lib/ui.js";
+import { field, frame, rawRecord, t } from "./common.js";
 
 const ENOUGH = 20; // per click on "more", fetch pages until this many records match the filter
 const MAX_PAGES = 10; // maximum pages fetched per click
@@ -26,7 +30,7 @@ const READABLE = /^(space-deleted|group-|kiosk-removed|picture-|user-blocked)/;
 /** Format an audit subject ("space" or "space/seat") with names, falling back to IDs for deleted spaces and seats. */
 function placeText(subject) {
   const [spaceId, seatId] = subject.split("/");
-  return [spaceOf(spaceId)?.name ?? spaceId, seatId && labelOf(spaceId, seatId)].filter(Boolean).join(" · ");
+  return [spaceName(spaceId), seatId && labelOf(spaceId, seatId)].filter(Boolean).join(" · ");
 }
 
 function detailText({ what, detail }) {
@@ -44,8 +48,7 @@ async function subjectNamed(text, all) {
   // The server matches an address only as a whole, and does not return it.
   const hasAddress = (login) => text.includes("@") && !login.includes(text);
   const isMeant = ({ login, display_name }) => isNamed(login) || isNamed(display_name) || hasAddress(login);
-  const people = (await apiRequest("GET", `/api/v1/people?${new URLSearchParams({ search: text })}`)).body
-    .items;
+  const { items: people } = await api.get("/api/v1/people", { search: text });
   const found = [
     ...all.filter((space) => isNamed(space.name) || space.id === text).map((space) => space.id),
     ...all.flatMap((space) =>
@@ -82,22 +85,14 @@ function line(each) {
       t(knows(`admin.${key}`) ? key : "did", values),
       detailText(each) && el("small", { text: detailText(each) }),
     ),
-    el(
-      "details",
-      {},
-      el("summary", { text: t("record") }),
-      el("pre", { text: JSON.stringify(each, null, 1) }),
-    ),
+    rawRecord(each),
   );
 }
 
 export default {
   path: "admin/audit",
-  title: "admin.audit",
-  needs: "admin",
-  hidden: true,
   show(container, { subject = "", topic = "" }) {
-    const body = frame(container, "audit", t("audit"));
+    const body = frame(container, "audit");
     const rows = el("ul", { class: "admin-list card admin-audit" });
     const foot = el("div", { class: "row" });
     const group = choice(
@@ -108,23 +103,21 @@ export default {
     let number = 0; // generation counter: responses for an older generation are discarded
     const draw = (cursor = "", mine = number) =>
       load(foot, async () => {
-        if (!cursor) rows.replaceChildren();
+        if (!cursor) clear(rows);
         const wanted = await subjectNamed(subject, await spaces());
         let [next, found] = [cursor, 0];
         for (let page = 0; page < MAX_PAGES && found < ENOUGH && next !== null; page += 1) {
-          const query = new URLSearchParams(
-            Object.entries({ subject: wanted, cursor: next }).filter(([, value]) => value),
-          );
-          const answer = (await apiRequest("GET", `/api/v1/admin/audit?${query}`)).body;
+          const answer = await api.get("/api/v1/admin/audit", { subject: wanted, cursor: next });
           if (mine !== number) return;
           const items = answer.items.filter((each) => !group.value || GROUPS[group.value].test(each.what));
           rows.append(...items.map(line));
           [next, found] = [answer.next, found + items.length];
         }
         rows.hidden = !rows.children.length;
-        foot.replaceChildren(
+        fill(
+          foot,
           next
-            ? button(t("more"), () => draw(next, mine))
+            ? button(t("more"), () => draw(next, mine), "quiet")
             : el("p", { class: "note", text: t(rows.hidden ? "auditNone" : "auditEnd") }),
         );
       });
@@ -132,15 +125,14 @@ export default {
       number += 1;
       return draw();
     };
-    const submitFilter = (event) => {
-      event.preventDefault();
-      location.hash = href("audit", { subject: about.value.trim() || null, topic: group.value || null });
-    };
+    const submit = submitting(() =>
+      go("admin/audit", filled({ subject: about.value.trim(), topic: group.value })),
+    );
     group.addEventListener("change", begin);
     body.append(
       el(
         "form",
-        { class: "row filters", on: { submit: submitFilter } },
+        { class: "row filters", on: { submit } },
         field(t("kind"), group),
         field(t("about"), about),
         el("button", { text: t("show") }),

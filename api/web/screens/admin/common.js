@@ -1,9 +1,12 @@
 // Layout and navigation of the admin screens. Also re-exports their shared form, text, limit and change helpers.
 
 import { pageHead } from "../../lib/components.js";
-import { el, find, icon } from "../../lib/dom.js";
+import { el, fill, find, icon } from "../../lib/dom.js";
+import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
-import { fill, t } from "./forms.js";
+import { button } from "../../lib/ui.js";
+import { showWarnings } from "../passes/parts.js";
+import { t } from "./forms.js";
 
 export * from "./changes.js";
 export * from "./forms.js";
@@ -21,12 +24,42 @@ const SECTIONS = {
 
 export const href = (path, parameters) => hash(`admin/${path}`, parameters);
 
+/** Build a list of rows, each of which starts with a name in bold. */
+export const adminList = (rows) => el("ul", { class: "admin-list" }, rows);
+
+/** Build a row of `adminList`. */
+export const adminRow = (data, name, note, ...rest) =>
+  el("li", { data }, el("b", {}, name), note && el("span", { class: "note", text: note }), rest);
+
+/** Build a collapsed view of a record as JSON. */
+export const rawRecord = (record) =>
+  el(
+    "details",
+    {},
+    el("summary", { text: t("record") }),
+    el("pre", { text: JSON.stringify(record, null, 1) }),
+  );
+
+/** Build a card with a heading. `kind` holds further CSS classes. */
+export const section = (title, kind, ...content) =>
+  el("section", { class: `card ${kind}` }, el("h2", { text: title }), content);
+
+/** Fetch all spaces, the retired ones too, each as {space, retired}. */
+export const readSpaces = async () => (await api.get("/api/v1/admin/spaces")).items;
+
+/** Fetch all groups. */
+export const readGroups = async () => (await api.get("/api/v1/admin/groups")).items;
+
+/** Add people to a group or remove them, as `body` says. */
+export const changeMembers = (id, body) =>
+  api.post(adminPath("groups", id, "members"), body).then(showWarnings);
+
 /** Build a link button to the import page for the table type `what`. */
 export const importLink = (what, space = "", text = t("import")) =>
   el("a", { class: "button", href: href("import", { what, space }), text, data: { import: what } });
 
-/** Render an admin page's navigation, title and action buttons. Returns the element for the page's content. */
-export function frame(container, here, title, ...actions) {
+/** Render the navigation, action buttons and title of the admin page `here`. Returns the element for the page's content. */
+export function frame(container, here, actions = /** @type {any} */ ([]), title = t(here)) {
   const body = el("div", { class: "admin-body", tabindex: -1 });
   container.classList.add("admin");
   fill(container, navigation(here), el("div", {}, pageHead(title, actions), body));
@@ -35,7 +68,7 @@ export function frame(container, here, title, ...actions) {
 
 /** Build the admin navigation: a sidebar, which on narrow screens collapses into a button that names the current page. */
 function navigation(here) {
-  const section = ([name, pages]) => {
+  const links = ([name, pages]) => {
     const title = t(`section.${name}`);
     return el(
       "div",
@@ -47,17 +80,14 @@ function navigation(here) {
     );
   };
   const click = () => toggle.setAttribute("aria-expanded", String(toggle.ariaExpanded !== "true"));
-  const toggle = el(
-    "button",
-    { type: "button", "aria-expanded": "false", on: { click } },
-    icon("list"),
-    el("span", { text: `${t("nav")} › ${t(here)}` }),
-  );
+  const toggle = button([icon("list"), el("span", { text: `${t("nav")} › ${t(here)}` })], click, "", {
+    "aria-expanded": "false",
+  });
   return el(
     "nav",
     { class: "side-nav", "aria-label": t("nav") },
     toggle,
-    el("div", {}, Object.entries(SECTIONS).map(section)),
+    el("div", {}, Object.entries(SECTIONS).map(links)),
   );
 }
 

@@ -1,7 +1,8 @@
 // Form fields for the settings that decide how well members see each other: `directory` (who can be found in people
 // search) and `default_shown_to`. The registration screen and the setup guide use them.
 
-import { choice, field, t } from "./common.js";
+import { choice } from "../../lib/dom.js";
+import { field, t } from "./common.js";
 
 export function directoryFields(settings) {
   const select = (name, values, text) => {

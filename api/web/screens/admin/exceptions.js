@@ -1,7 +1,21 @@
 // The zone and group sections of the Rules form. Their dialogs edit a draft, which is stored when the form is saved.
 
-import { el } from "../../lib/dom.js";
-import { button, check, fill, folded, form, href, sent, t, whoseText } from "./common.js";
+import { rowButton } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { filled } from "../../lib/requests.js";
+import {
+  adminList,
+  adminRow,
+  checkboxes,
+  checkedIn,
+  folded,
+  form,
+  href,
+  t,
+  whenChanged,
+  whoseText,
+} from "./common.js";
 import { limitsText, promptForPolicy } from "./limits.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
 
@@ -33,23 +47,29 @@ function draftList({ kind, rows, stored, describe, edit }) {
       noted.value = JSON.stringify([...read()]);
       noted.dispatchEvent(new Event("input", { bubbles: true }));
     };
-    return el(
-      "li",
-      { data: { [kind]: row.key } },
-      el("b", { text: row.name }),
+    return adminRow(
+      { [kind]: row.key },
+      row.name,
+      null,
       texts.get(row.key),
-      button(t("edit"), open, "quiet", { "aria-label": `${t("edit")}: ${row.name}` }),
+      rowButton(t("edit"), row.name, open, "quiet"),
     );
   });
-  return { nodes: [items.length > 0 && el("ul", { class: "admin-list" }, items), noted], read, refresh };
+  return { nodes: [items.length > 0 && adminList(items), noted], read, refresh };
 }
 
 /** Prompt for a zone's rule: which groups may book there, and whether bookings need staff approval or passes. */
 async function promptForZone(zone, known, groups) {
-  const ticks = groups.map(({ id }) =>
-    el("input", { type: "checkbox", checked: known?.groups.some((group) => group.id === id) }),
+  const ticks = el(
+    "div",
+    {},
+    checkboxes(
+      "groups",
+      groups.map(({ id, name }) => [id, name]),
+      known?.groups.map(({ id }) => id),
+    ),
   );
-  const chosen = () => groups.filter((_, at) => ticks[at].checked);
+  const chosen = () => groups.filter(({ id }) => checkedIn(ticks).includes(id));
   const time = { units: UNITS.longTime, usual: 1440 };
   const release = numberSetting("release_minutes", known?.release_minutes, { ...time, step: 5 });
   const hidden = switchSetting("hidden", known?.hidden);
@@ -59,20 +79,13 @@ async function promptForZone(zone, known, groups) {
   const update = () => {
     reserved.hidden = reserved.disabled = !chosen().length;
   };
-  for (const each of ticks) each.addEventListener("change", update);
-  update();
+  whenChanged([ticks], update);
   const rule = await form({
     title: t("zoneOf", { zone }),
-    send: t("done"),
+    send: translate("book.finish"),
     content: [
       el("p", { text: t(groups.length ? "zoneHint" : "zoneNeedsGroups") }),
-      groups.length
-        ? el(
-            "div",
-            {},
-            groups.map((each, at) => check(each.name, ticks[at])),
-          )
-        : el("a", { href: href("groups"), text: t("groups") }),
+      groups.length ? ticks : el("a", { href: href("groups"), text: t("groups") }),
       el("div", {}, reserved, approval.node, passes.node),
     ],
     work: async () => ({
@@ -108,7 +121,7 @@ export function zoneRules(held, groups, onPasses) {
   return {
     node: folded(t("zones"), [hint, nodes], stored().size > 0),
     read: () =>
-      [...read().values()].map((each) => sent({ ...each, groups: each.groups.map((group) => group.id) })),
+      [...read().values()].map((each) => filled({ ...each, groups: each.groups.map((group) => group.id) })),
   };
 }
 
@@ -134,7 +147,7 @@ export function groupLimits(held, groups, general) {
     stored,
     describe: (policy, id) => limitsText(follow(id, policy), general()),
     async edit({ key, name }, before) {
-      const policy = await promptForPolicy(name, follow(key, before), general(), t("done"));
+      const policy = await promptForPolicy(name, follow(key, before), general(), translate("book.finish"));
       if (policy && general().passes_required && !policy.passes_required) waived.add(key);
       return policy;
     },
@@ -142,7 +155,7 @@ export function groupLimits(held, groups, general) {
   const hint = el("p", { class: "note", text: t(groups.length ? "groupLimitsHint" : "noGroups") });
   return {
     node: folded(t("groupLimits"), [hint, nodes], stored().size > 0),
-    read: () => [...read()].map(([group, policy]) => ({ group, policy: sent(follow(group, policy)) })),
+    read: () => [...read()].map(([group, policy]) => ({ group, policy: filled(follow(group, policy)) })),
     refresh,
   };
 }

@@ -1,6 +1,5 @@
 // Generated from the server's declarations by scripts/make_reference.py. Do not edit.
 
-export const ATTRIBUTES = ["monitor", "window", "quiet", "accessible"];
 export const BOOKING_REPORT_CUTS = ["day", "seat", "zone", "group", "space", "lead"];
 export const DATE_FIELDS = [
   "starts",

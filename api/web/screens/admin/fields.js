@@ -1,8 +1,10 @@
 // Custom seat fields: the editor for a space's field definitions, and the inputs for one seat's values.
 
-import { el, find, findAll } from "../../lib/dom.js";
+import { rowButton } from "../../lib/components.js";
+import { choice, el, find, findAll } from "../../lib/dom.js";
 import { fieldsOf } from "../../lib/spaces.js";
-import { button, check, choice, field, form, save, t } from "./common.js";
+import { button } from "../../lib/ui.js";
+import { check, field, form, save, section, t, whenChanged } from "./common.js";
 import { FIELD_KINDS } from "./facts.js";
 
 /** Return the first unused field ID of the form `f<number>`. Users never see these IDs. */
@@ -15,16 +17,15 @@ function freeId(taken) {
 /** Build the card that lists a space's custom seat fields, with a button to edit them. */
 export function seatFields(held, redraw) {
   const names = fieldsOf(held.space).map((each) => each.name);
-  return el(
-    "section",
-    { class: "card admin-form" },
-    el("h2", { text: t("seatFields") }),
+  return section(
+    t("seatFields"),
+    "admin-form",
     el("p", { class: "note", text: t("seatFieldsHint") }),
     names.length > 0 && el("p", { text: names.join(" · ") }),
     el(
       "div",
       {},
-      button(t("editFields"), () => editFields(held, redraw), ""),
+      button(t("editFields"), () => editFields(held, redraw)),
     ),
   );
 }
@@ -51,15 +52,14 @@ function editFields(held, redraw) {
       more.required = kinds.value === "choice";
       label.textContent = t(kinds.value === "choice" ? "fieldOptions" : "fieldUnit");
     };
-    kinds.addEventListener("change", look);
-    look();
+    whenChanged([kinds], look);
     const line = el(
       "div",
       { class: "row admin-line", data: { field: id } },
-      field(t("fieldName"), title),
+      field(t("name"), title),
       field(t("fieldKind"), kinds),
       asked,
-      button(t("removePart"), () => line.remove(), "quiet", { "aria-label": `${t("removePart")}: ${name}` }),
+      rowButton(t("remove"), name, () => line.remove(), "quiet"),
     );
     return line;
   };
@@ -96,7 +96,7 @@ function editFields(held, redraw) {
     content: [
       el("p", { class: "note", text: t("removeFieldHint") }),
       list,
-      el("div", {}, button(t("addField"), add, "")),
+      el("div", {}, button(t("addField"), add)),
     ],
     work: () => save(held, { body: { seat_fields: read() }, title: t("seatFields") }, redraw),
   });

@@ -1,81 +1,59 @@
 // Form fields, form dialogs and settings forms for the admin screens. Some other screens use them too.
 
-import { Problem } from "../../lib/api.js";
-import { dialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { errorLine, reportIn, rowButton } from "../../lib/components.js";
+import { dialog, submitting, whenClosed } from "../../lib/dialog.js";
+import { el, findAll } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { Dismissed } from "../../lib/session.js";
 import { timeName } from "../../lib/time.js";
-import { busy, problemText, toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 import { guardFields } from "../../lib/unsaved.js";
 
 export const t = (key, values) => translate(`admin.${key}`, values);
 
-/** An error in user input. Its message is shown to the user unchanged. */
-export class ValidationError extends Error {}
-
-export function errorMessage(error) {
-  if (error instanceof ValidationError) return error.message;
-  if (!(error instanceof Problem)) console.error(error);
-  const places = (error.body?.errors || []).map(({ pointer, detail }) => `${pointer.slice(1)}: ${detail}`);
-  return places.length ? places.join("; ") : problemText(error);
-}
-
-/** Replace the children of `node`, skipping falsy values, and return `node`. */
-export const fill = (node, ...children) => {
-  node.replaceChildren(...children.flat().filter(Boolean));
-  return node;
-};
-
-const nameOf = (node) => node.getAttribute("aria-label") || node.textContent;
-
-/**
- * Run `work`, which loads data and renders it into `body`. On failure, show the error in `body` with a retry button. If
- * the focused element is replaced, move the focus to the link or button with the same name, or else to `body`.
- */
-export async function load(body, work) {
-  const focused = body.contains(document.activeElement) ? document.activeElement : null;
-  body.setAttribute("aria-busy", "true");
-  try {
-    await work();
-  } catch (problem) {
-    if (problem.name === "AbortError") return;
-    const again = el("button", {
-      class: "quiet",
-      type: "button",
-      text: t("again"),
-      on: { click: () => load(body, work) },
-    });
-    fill(body, el("p", { class: "bad", role: "alert", text: errorMessage(problem) }), again);
-  } finally {
-    body.removeAttribute("aria-busy");
-    if (focused && !focused.isConnected)
-      (
-        [...body.querySelectorAll("a, button")].find((each) => nameOf(each) === nameOf(focused)) || body
-      ).focus();
-  }
-}
-
-export const button = (text, work, kind = "quiet", more = {}) =>
-  el("button", {
-    type: "button",
-    class: kind,
-    text,
-    on: { click: (event) => busy(event.currentTarget, work) },
-    ...more,
-  });
-
 export const field = (label, input, hint) =>
   el("label", { class: "field" }, el("span", { text: label }), input, hint && el("small", { text: hint }));
 
-export const check = (label, input) => el("label", { class: "check" }, input, el("span", { text: label }));
+/** Build a group of fields with a heading. */
+export const fieldset = (legend, ...content) => el("fieldset", {}, el("legend", { text: legend }), content);
 
-export const choice = (options, chosen, more = {}) =>
-  el(
-    "select",
-    more,
-    ...options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
+/** Build the input for a short text such as a reason or a note. */
+export const textInput = (name, attributes = {}) =>
+  el("input", { name, maxlength: 200, autocomplete: "off", ...attributes });
+
+/** Build the input for a person's full name. */
+export const fullNameInput = (value = "") =>
+  textInput("display_name", { maxlength: 100, value, autocomplete: "name" });
+
+/** Build the field for the reason that the people affected by a change are told. */
+export const reasonField = (input = textInput("reason")) => field(t("reason"), input, t("reasonHint"));
+
+/** Call `update` now, and whenever one of the fields changes. */
+export function whenChanged(fields, update) {
+  for (const each of fields) each.addEventListener("change", update);
+  update();
+}
+
+/** Build the input for a username, an address or a code, which the browser must leave as it is typed. */
+export const exactInput = (name, attributes = {}) =>
+  el("input", {
+    name,
+    required: true,
+    autocomplete: "off",
+    autocapitalize: "none",
+    spellcheck: "false",
+    ...attributes,
+  });
+
+/** Return the values of the checked boxes in `node`. */
+export const checkedIn = (node) => findAll(node, ":checked").map((box) => box.value);
+
+/** Build a checkbox for each of `options`, which is [[value, text]]. */
+export const checkboxes = (name, options, chosen = /** @type {any[]} */ ([])) =>
+  options.map(([value, text]) =>
+    check(text, el("input", { type: "checkbox", name, value, checked: chosen.includes(value) })),
   );
+
+export const check = (label, input) => el("label", { class: "check" }, input, el("span", { text: label }));
 
 /** Normalize a typed time to HH:MM: "9" to "09:00", "0930" to "09:30", "6pm" to "18:00". Other text is returned unchanged. */
 export function clockOf(text) {
@@ -122,85 +100,71 @@ export function clockInput(value, label, more = {}) {
 
 /**
  * Open a dialog with a form, and run `work` on submit. Resolves with the result of `work`, or undefined if the dialog
- * is dismissed. The dialog stays open if `work` throws, in which case it shows the error, or if `work` returns null.
+ * is dismissed. The dialog stays open if `work` throws, in which case it shows the error, or if `work` returns null. A
+ * `work` without a result counts as true. The submit button repeats the title, unless `send` is given.
  * @param {{
  *   title: string,
  *   content: any,
- *   send: string,
+ *   send?: string,
  *   danger?: boolean,
  *   leave?: boolean,
  *   dismiss?: string,
- *   work?: (shape: HTMLFormElement) => Promise<any>,
+ *   work?: (shape: HTMLFormElement) => any,
  * }} parts
  * @returns {Promise<any>}
  */
-export function form({
+export async function form({
   title,
   content,
-  send,
+  send = title,
   danger = false,
   leave = true,
   dismiss = t("dismiss"),
-  work = async () => true,
+  work = () => {},
 }) {
-  return new Promise((resolve) => {
-    let answer;
-    const bad = el("p", { class: "bad", role: "alert", hidden: true });
-    const pressed = el("button", { class: danger ? "danger" : "main", text: send });
-    const shape = el(
-      "form",
-      { class: "admin-form" },
-      content,
-      el(
-        "div",
-        { class: "row end admin-send" },
-        bad,
-        leave &&
-          el("button", {
-            type: "button",
-            class: "quiet",
-            text: dismiss,
-            on: { click: () => box.close() },
-          }),
-        pressed,
-      ),
-    );
-    shape.addEventListener("invalid", unfold, true);
-    const box = dialog({ title, content: shape, guarded: true, sticky: !leave });
-    box.addEventListener("close", () => resolve(answer), { once: true });
-    shape.addEventListener("submit", (event) => {
-      event.preventDefault();
-      busy(pressed, async () => {
-        bad.hidden = true;
-        try {
-          const made = await work(shape);
-          if (made === null) return;
-          answer = made;
-          box.close();
-        } catch (problem) {
-          if (problem instanceof Dismissed) return;
-          bad.textContent = errorMessage(problem);
-          bad.hidden = false;
-        }
-      });
-    });
-  });
+  let answer;
+  const bad = errorLine();
+  const finish = async () => {
+    const made = await work(shape);
+    if (made === null) return;
+    answer = made ?? true;
+    box.close();
+  };
+  const shape = el(
+    "form",
+    { class: "admin-form", on: { submit: submitting(() => reportIn(bad, finish)) } },
+    content,
+    el(
+      "div",
+      { class: "row end admin-send" },
+      bad,
+      leave && button(dismiss, () => box.close(), "quiet"),
+      el("button", { class: danger ? "danger" : "main", text: send }),
+    ),
+  );
+  const box = dialog({ title, content: shape, guarded: true, sticky: !leave });
+  await whenClosed(box);
+  return answer;
 }
+
+/** Ask before the irreversible `work`, as `form` does. */
+export const confirmForm = (title, text, work, send = title) =>
+  form({ title, content: el("p", { text }), send, danger: true, work });
 
 /**
  * Build a screen's settings form with a single Save button. The form indicates unsaved changes and warns before they
  * are lost. `work` saves the changes; they stay unsaved if it throws or resolves with null. A custom button `label`
  * marks a form that saves nothing, and turns the warning off.
  */
-export function settings(content, work, more = [], label = "") {
+export function settings(content, work, label = "") {
   const pressed = el("button", { class: "main", text: label || t("save") });
-  const bad = el("p", { class: "bad", role: "alert", hidden: true });
+  const bad = errorLine();
   const state = el("span", { class: "note admin-unsaved", "aria-live": "polite" });
   const shape = el(
     "form",
     { class: "admin-form card" },
     content,
-    el("div", { class: "admin-save" }, bad, el("div", { class: "row" }, pressed, more, state)),
+    el("div", { class: "admin-save" }, bad, el("div", { class: "row" }, pressed, state)),
   );
   const fields = label ? null : guardFields(shape);
   const mark = () => {
@@ -208,27 +172,20 @@ export function settings(content, work, more = [], label = "") {
     if (state.textContent !== text) state.textContent = text;
   };
   for (const type of ["input", "change", "click"]) shape.addEventListener(type, mark);
-  // Expand the section around an invalid field, because the browser cannot focus a collapsed field.
-  shape.addEventListener("invalid", unfold, true);
-  shape.addEventListener("submit", (event) => {
-    event.preventDefault();
-    busy(pressed, async () => {
-      bad.hidden = true;
-      try {
-        if ((await work(shape)) !== null) fields?.saved();
-      } catch (problem) {
-        if (problem instanceof Dismissed) return;
-        bad.textContent = errorMessage(problem);
-        bad.hidden = false;
-      }
-      mark();
-    });
-  });
+  const save = async () => (await work(shape)) !== null && fields?.saved();
+  shape.addEventListener(
+    "submit",
+    submitting(() => reportIn(bad, save).then(mark)),
+  );
   return shape;
 }
 
-/** Expand the <details> element that contains an invalid field. */
-export const unfold = ({ target }) => target.closest("details")?.setAttribute("open", "");
+// Expand the section around an invalid field, because the browser cannot focus a collapsed field.
+addEventListener(
+  "invalid",
+  (/** @type {any} */ { target }) => target.closest("details")?.setAttribute("open", ""),
+  true,
+);
 
 /** Build a collapsible section for rarely used settings, collapsed unless `open` is true. */
 export const folded = (title, content, open = false) =>
@@ -244,7 +201,7 @@ export const changedOf = (before, after) =>
   );
 
 /** Build a read-only text field with a Copy button. */
-export function copyField(title, secret) {
+export function copyField(title, secret, ...more) {
   const shown = el("input", {
     readonly: true,
     value: secret,
@@ -253,22 +210,23 @@ export function copyField(title, secret) {
     on: { focus: () => shown.select() },
   });
   const copy = async () => {
-    if (navigator.clipboard) await navigator.clipboard.writeText(secret);
-    else {
-      // The Clipboard API is unavailable over plain HTTP, except on localhost.
+    try {
+      await navigator.clipboard.writeText(secret);
+    } catch {
+      // The Clipboard API may be denied, and is unavailable over plain HTTP, except on localhost.
       shown.focus();
       document.execCommand("copy");
     }
     toast(t("copied"));
   };
-  return el("div", { class: "row" }, shown, button(t("copy"), copy, ""));
+  return el("div", { class: "row" }, shown, rowButton(t("copy"), title, copy), more);
 }
 
 /** Open a dialog that shows a password or other secret that cannot be displayed again. */
-export function showOnce(title, text, secret, send = t("kept")) {
+export function showOnce(title, text, secret, send = t("kept"), ...more) {
   return form({
     title,
-    content: [el("p", { text }), copyField(title, secret)],
+    content: [el("p", { text }), copyField(title, secret), more],
     send,
     leave: false,
   });

@@ -1,28 +1,27 @@
 // Admin screens for user groups and their members. Zones are reserved for groups in a space's Rules tab instead.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { load } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
+import { MAX_ADDRESS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
+import { adminPath, api } from "../../lib/requests.js";
+import { go } from "../../lib/route.js";
 import { rowActions } from "../../lib/row_actions.js";
+import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { empty } from "../../lib/ui.js";
-import { showWarnings } from "../passes/parts.js";
-import { button, field, fill, folded, form, frame, href, load, t } from "./common.js";
+import { button, empty } from "../../lib/ui.js";
+import { changeMembers, confirmForm, exactInput, field, folded, form, frame, href, t } from "./common.js";
 
 const ALL = "/api/v1/admin/groups";
-const pathOf = (id, act = "") => `${ALL}/${encodeURIComponent(id)}${act}`;
+const pathOf = (id) => adminPath("groups", id);
 
 const nameField = (value = "") =>
   field(t("name"), el("input", { name: "name", value, required: true, maxlength: 100, autofocus: true }));
 
 /** Return an unused group ID, derived from the Latin letters and digits in `name`, or from "group" if it has no such letters. */
 function freeId(name, taken) {
-  const words = name
-    .normalize("NFKD")
-    .replace(/\p{M}/gu, "")
-    .toLowerCase()
-    .match(/[a-z][a-z0-9]*/g);
+  const words = searchKey(name).match(/[a-z][a-z0-9]*/g);
   const stem = words?.join("-").slice(0, 28) ?? "group";
   let id = stem;
   for (let number = 2; taken.includes(id); number += 1) id = `${stem}-${number}`;
@@ -36,7 +35,7 @@ async function create() {
     pattern: "[a-z][a-z0-9_\\-]*",
     autocapitalize: "none",
   });
-  const taken = (await apiRequest("GET", ALL)).body.items.map((each) => each.id);
+  const taken = (await api.get(ALL)).items.map((each) => each.id);
   const made = await form({
     title: t("newGroup"),
     send: t("create"),
@@ -44,17 +43,17 @@ async function create() {
     work: async (shape) => {
       const name = String(new FormData(shape).get("name"));
       const id = given.value || freeId(name, taken);
-      await apiRequest("POST", ALL, { body: { id, name } });
+      await api.post(ALL, { id, name });
       return id;
     },
   });
-  if (made) location.hash = href("groups", { id: made });
+  if (made) go("admin/groups", { id: made });
 }
 
 function list(container) {
-  const body = frame(container, "groups", t("groups"), button(t("newGroup"), create, "main"));
+  const body = frame(container, "groups", button(t("newGroup"), create, "main"));
   load(body, async () => {
-    const { items } = (await apiRequest("GET", ALL)).body;
+    const { items } = await api.get(ALL);
     const rows = items.map((each) =>
       tableRow([
         el("a", { href: href("groups", { id: each.id }), text: each.name }),
@@ -67,46 +66,32 @@ function list(container) {
       el("p", { class: "note", text: t("groupsHint") }),
       items.length
         ? dataTable(t("groups"), [t("name"), t("people"), t("id")], rows)
-        : empty(t("noGroups"), button(t("firstGroup"), create, "")),
+        : empty(t("noGroups"), button(t("firstGroup"), create)),
     );
   });
 }
 
 function group(container, id) {
-  const body = frame(container, "groups", id);
+  const body = frame(container, "groups", [], id);
   const draw = () =>
     load(body, async () => {
-      const { name, members } = (await apiRequest("GET", pathOf(id))).body;
+      const { name, members } = await api.get(pathOf(id));
       fill(container.querySelector("h1"), name);
-      const change = async (wish) => {
-        showWarnings((await apiRequest("POST", pathOf(id, "/members"), { body: wish })).body);
-        return true;
-      };
+
       const act = (title, parts) =>
-        button(
-          title,
-          async () => {
-            if (await form({ title, send: title, ...parts })) await draw();
-          },
-          parts.danger ? "danger" : "",
-        );
+        button(title, async () => {
+          if (await form({ title, ...parts })) await draw();
+        });
       const addPerson = () =>
         act(t("addPerson"), {
           content: field(
             translate("deputies.login"),
-            el("input", {
-              name: "login",
-              required: true,
-              maxlength: 254,
-              autocomplete: "off",
-              autocapitalize: "none",
-              autofocus: true,
-            }),
+            exactInput("login", { maxlength: MAX_ADDRESS, autofocus: true }),
           ),
           work: async (shape) => {
             const login = String(new FormData(shape).get("login")).trim();
-            const who = (await apiRequest("GET", `/api/v1/people/${encodeURIComponent(login)}`)).body;
-            return change({ add: [who.id] });
+            const who = await api.get(`/api/v1/people/${encodeURIComponent(login)}`);
+            return changeMembers(id, { add: [who.id] });
           },
         });
       const rows = members.map((who) =>
@@ -115,9 +100,9 @@ function group(container, id) {
           rowActions(nameOf(who), [
             {
               name: "remove",
-              text: t("takeAway"),
+              text: translate("deputies.remove"),
               primary: true,
-              act: () => change({ remove: [who.id] }).then(draw),
+              act: () => changeMembers(id, { remove: [who.id] }).then(draw),
             },
           ]),
         ]),
@@ -130,25 +115,15 @@ function group(container, id) {
           members.length > 0 && addPerson(),
           act(t("rename"), {
             content: nameField(name),
-            work: async (shape) => {
-              await apiRequest("PATCH", pathOf(id), { body: { name: new FormData(shape).get("name") } });
-              return true;
-            },
+            work: (shape) => api.patch(pathOf(id), { name: new FormData(shape).get("name") }),
           }),
           button(
             t("removeGroup"),
             async () => {
-              const gone = await form({
-                title: t("removeGroup"),
-                send: t("removeGroup"),
-                danger: true,
-                content: el("p", { text: t("removeGroupHint", { name }) }),
-                work: async () => {
-                  await apiRequest("DELETE", pathOf(id));
-                  return true;
-                },
-              });
-              if (gone) location.hash = href("groups");
+              const gone = await confirmForm(t("removeGroup"), t("removeGroupHint", { name }), () =>
+                api.delete(pathOf(id)),
+              );
+              if (gone) go("admin/groups");
             },
             "danger",
           ),
@@ -161,8 +136,5 @@ function group(container, id) {
 
 export default {
   path: "admin/groups",
-  title: "admin.groups",
-  needs: "admin",
-  hidden: true,
   show: (container, { id }) => (id ? group(container, id) : list(container)),
 };

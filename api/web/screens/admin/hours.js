@@ -1,20 +1,21 @@
 // The tab for editing a space's weekly opening hours.
 
-import { el } from "../../lib/dom.js";
+import { ValidationError } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
+import { translate } from "../../lib/i18n.js";
+import { button } from "../../lib/ui.js";
 import {
-  button,
   changedOf,
   check,
   clockInput,
   clockOf,
   endClockOf,
-  fill,
   save,
   settings,
   t,
-  ValidationError,
   weekday,
+  whenChanged,
 } from "./common.js";
 
 export default function hours(body, held, redraw) {
@@ -28,7 +29,7 @@ export default function hours(body, held, redraw) {
       clockInput((given ?? usual).opens, `${weekday(number)}: ${t("opens")}`),
       clockInput((given ?? usual).closes, `${weekday(number)}: ${t("closes")}`),
     ];
-    const closed = el("span", { class: "note", text: t("closed") });
+    const closed = el("span", { class: "note", text: translate("book.state.closed") });
     const times = el("span", { class: "row" }, from, "–", to);
     const show = () => {
       times.hidden = !open.checked;
@@ -37,8 +38,7 @@ export default function hours(body, held, redraw) {
         each.disabled = !open.checked;
       });
     };
-    open.addEventListener("change", show);
-    show();
+    whenChanged([open], show);
     return {
       name,
       open,
@@ -85,7 +85,7 @@ export default function hours(body, held, redraw) {
           {},
           rows.map((row) => row.node),
         ),
-        el("div", {}, button(t("asMonday"), asMonday, "")),
+        el("div", {}, button(t("asMonday"), asMonday)),
       ],
       send,
     ),

@@ -1,9 +1,9 @@
 // The import page for one table type. It is opened from the matching list and links back to it.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { linkButton, load } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
 import { hash } from "../../lib/route.js";
-import { fill, frame, href, load, spaceChoices, t } from "./common.js";
+import { frame, href, readSpaces, spaceChoices, t } from "./common.js";
 import { importForm } from "./import_form.js";
 
 /** By table type, a function that returns [the navigation entry to highlight, the URL of the list to return to]. */
@@ -17,16 +17,13 @@ const LISTS = {
 
 export default {
   path: "admin/import",
-  title: "admin.import",
-  needs: "admin",
-  hidden: true,
   show(container, { what, space: spaceId = "" }) {
     const kind = Object.hasOwn(LISTS, what) ? what : "people";
     const [page, list] = LISTS[kind](spaceId);
-    const back = el("a", { class: "button", href: list, text: t("backToList") });
-    const body = frame(container, page, `${t("import")}: ${t(`table.${kind}`)}`, back);
+    const back = linkButton(t("backToList"), list);
+    const body = frame(container, page, back, `${t("import")}: ${t(`table.${kind}`)}`);
     load(body, async () => {
-      const { items } = (await apiRequest("GET", "/api/v1/admin/spaces")).body;
+      const items = await readSpaces();
       const heading = el("h2", { class: "unseen", text: t("file") });
       fill(body, heading, importForm({ spaces: spaceChoices(items), kind, spaceId, isFixed: true }));
     });

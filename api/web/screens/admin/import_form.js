@@ -1,10 +1,13 @@
 // The table import form. A file is validated and previewed first, then imported entirely or not at all.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { load } from "../../lib/components.js";
+import { submitting } from "../../lib/dialog.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { fileDrop } from "../../lib/file_drop.js";
-import { busy, toast } from "../../lib/ui.js";
-import { button, check, choice, field, fill, load, t } from "./forms.js";
+import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
+import { button, toast } from "../../lib/ui.js";
+import { check, field, t, whenChanged } from "./forms.js";
 import { ImportJob, isLarge, needsJob } from "./import_job.js";
 import { newcomersCard } from "./personal_invitations.js";
 import { TableFile } from "./table_file.js";
@@ -22,7 +25,7 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
     { name: "what" },
   );
   const space = choice([["", t("asTableSays")], ...spaces], spaceId, { name: "space" });
-  const spaceField = field(t("space"), space);
+  const spaceField = field(translate("book.space"), space);
   const hint = el("p", { class: "note" });
   const shown = el("div", { class: "table-report", tabindex: -1 });
   let latest = 0; // generation counter: responses for an earlier file or options are discarded
@@ -72,9 +75,7 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
   const carryOut = (body) =>
     load(shown, async () => {
       try {
-        finish(
-          job ? await runJob(job, false) : (await apiRequest("POST", path(), { body, slow: true })).body,
-        );
+        finish(job ? await runJob(job, false) : await api.post(path(), body, { slow: true }));
       } catch (problem) {
         if (problem.code !== "import-refused") throw problem;
         finish(problem.body); // a concurrent change made the file invalid after the preview
@@ -98,7 +99,7 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
         : hasJobs && isLarge(chosen, what.value)
           ? null
           : { ...terms, ...(await file.body()) };
-      let found = body && (await apiRequest("POST", `${path()}?dry_run=true`, { body, slow: true })).body;
+      let found = body && (await api.post(`${path()}?dry_run=true`, body, { slow: true }));
       if (mine === latest && hasJobs && (!found || needsJob(found))) {
         job = new ImportJob(chosen, { ...terms, ...file.given() }, stopped);
         found = await runJob(job, true);
@@ -132,19 +133,15 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
     fill(shown);
   };
   what.addEventListener("change", () => file.reset());
-  for (const each of [what, space, history, file.input]) each.addEventListener("change", begin);
-  begin();
+  for (const each of [what, space, history, file.input]) whenChanged([each], begin);
   newGroups.addEventListener("change", () => look().then(() => newGroups.focus()));
   sync.addEventListener("change", () => file.input.files?.length && look());
   if (isFixed) file.input.addEventListener("change", () => file.input.files?.length && look());
   const checkButton = el("button", { text: t("checkFile") });
-  const submit = (event) => {
-    event.preventDefault();
-    busy(checkButton, look);
-  };
+
   return el(
     "form",
-    { class: "admin-form card table-import", on: { submit } },
+    { class: "admin-form card table-import", on: { submit: submitting(look) } },
     !isFixed && [el("h2", { text: t("import") }), el("p", { class: "note", text: t("importHint") })],
     (!isFixed || !spaceField.hidden) &&
       el("div", { class: "table-fields" }, !isFixed && field(t("table"), what), spaceField),

@@ -3,9 +3,12 @@
 // unchanged.
 
 import { apiRequest, origins } from "../../lib/api.js";
+import { pause } from "../../lib/clock.js";
+import { ValidationError } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
-import { button, t, ValidationError } from "./forms.js";
+import { button } from "../../lib/ui.js";
+import { t } from "./forms.js";
 import { base64Of } from "./table_file.js";
 
 const JOBS = "/api/v1/admin/import-jobs";
@@ -20,8 +23,6 @@ const MAX_ATTEMPTS = 4;
 const STEPS = ["receiving", "reading", "checking", "importing"];
 const TOO_LARGE = ["too-many-rows", "file-too-large", "workbook-too-large", "too-much-history"];
 const LOST = ["job-not-here", "unavailable", "unreachable", "outcome-unknown"];
-
-const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /** Return whether a file is too large to try importing in a single request. */
 export function isLarge(file, what) {
@@ -54,7 +55,7 @@ export class ImportJob {
       el("div", { class: "row" }, this.step, this.count),
       this.bar,
       this.note,
-      el("div", { class: "row" }, button(t("job.stop"), stop, "")),
+      el("div", { class: "row" }, button(t("job.stop"), stop)),
     );
   }
 

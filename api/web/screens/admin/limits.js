@@ -44,11 +44,6 @@ export function limitsText(policy, general) {
   return texts.join(" · ") || t("noLimits");
 }
 
-/** Return the policy that a user has in a space without personal limits: the first matching group policy, or else the space's. */
-export const inheritedPolicy = (space, who) =>
-  space.group_policies.find(({ group }) => who.groups.some(({ id }) => id === group.id))?.policy ??
-  space.policy;
-
 /**
  * Turn on "one seat at a time" when passes are turned on, and warn if it is turned off again: one day pass would then
  * cover any number of desks.

@@ -1,13 +1,15 @@
 // The admin screen for customizing booking emails, per language, for all spaces or a single space.
 
-import { apiRequest } from "../../lib/api.js";
 import { SITE } from "../../lib/base_path.js";
-import { el } from "../../lib/dom.js";
+import { load } from "../../lib/components.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { apiLanguage, knows, translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { toast } from "../../lib/ui.js";
-import { button, choice, field, fill, form, frame, load, settings, spaceChoices, t } from "./common.js";
+import { button, toast } from "../../lib/ui.js";
+import { mailLanguageChoice } from "../account/messages.js";
+import { field, form, frame, readSpaces, section, settings, spaceChoices, t } from "./common.js";
 import { MAIL_PLACEHOLDERS } from "./facts.js";
 
 const PATH = "/api/v1/admin/mail-texts";
@@ -18,23 +20,21 @@ const BRACES = Object.fromEntries(MAIL_PLACEHOLDERS.map((each) => [each, `{${eac
 const nameOf = (kind) =>
   knows(`admin.mail.${kind}`) ? t(`mail.${kind}`) : translate(`messages.kind.${kind}`);
 
-const SMTP_EXAMPLE = `smtp:
+/** The settings of a mail server in cluster.yml. */
+export const SMTP_EXAMPLE = `smtp:
   host: mail.example.org
   from: desk@example.org
   user: desk
-  password_env: DESKRAFT_SMTP_PASSWORD
-  page_url: ${SITE}`;
+  password_env: DESKRAFT_SMTP_PASSWORD`;
 
 /** Build the notice that email is not configured, with SMTP setup instructions. */
 const howToSetUp = () =>
-  el(
-    "section",
-    { class: "card admin-notice" },
-    el("h2", { text: t("noMail") }),
+  section(
+    t("noMail"),
+    "admin-notice",
     el("p", { text: t("noMailHint") }),
-    el("p", { text: t("noMailHow") }),
-    el("pre", { text: SMTP_EXAMPLE }),
-    el("p", { text: t("noMailThen") }),
+    el("p", { text: t("task.mail.how") }),
+    el("pre", { text: `${SMTP_EXAMPLE}\n  page_url: ${SITE}` }),
   );
 
 /** Build the card that sends a test email and shows the mail server's response. */
@@ -45,8 +45,7 @@ function testCard(ownAddress) {
     fill(result, el("p", { class: "note", text: t("testMail.sending") }));
     try {
       const body = { address: address.value, language: apiLanguage() };
-      const { accepted, answer } = (await apiRequest("POST", "/api/v1/admin/test-mail", { body, slow: true }))
-        .body;
+      const { accepted, answer } = await api.post("/api/v1/admin/test-mail", body, { slow: true });
       const text = t(accepted ? "testMail.accepted" : "testMail.failed");
       fill(
         result,
@@ -59,7 +58,7 @@ function testCard(ownAddress) {
     }
   };
   const content = [el("h2", { text: t("testMail") }), field(t("testMail.address"), address), result];
-  return settings(content, send, [], t("testMail.send"));
+  return settings(content, send, t("testMail.send"));
 }
 
 /** Open the editor for one email template, with a preview and a button that restores the default text. */
@@ -87,13 +86,10 @@ async function edit(text, spaceId, redraw) {
   const written = () => ({ subject: subject.value, opening: opening.value.split(/\s+/).join(" ") });
   const look = () =>
     load(shown, async () => {
-      const seen = (await apiRequest("POST", `${PATH}/preview`, { body: body(written()) })).body;
+      const seen = await api.post(`${PATH}/preview`, body(written()));
       fill(shown, el("b", { text: seen.subject }), el("pre", { tabindex: 0, text: seen.text }));
     });
-  const put = async (words) => {
-    await apiRequest("PUT", PATH, { body: body(words) });
-    return true;
-  };
+
   const done = await form({
     title: nameOf(text.kind),
     send: t("save"),
@@ -104,16 +100,20 @@ async function edit(text, spaceId, redraw) {
       el(
         "div",
         { class: "row" },
-        button(t("preview"), look),
-        button(t("usualWords"), async () => {
-          subject.value = "";
-          opening.value = "";
-          await look();
-        }),
+        button(t("preview"), look, "quiet"),
+        button(
+          t("usualWords"),
+          async () => {
+            subject.value = "";
+            opening.value = "";
+            await look();
+          },
+          "quiet",
+        ),
       ),
       shown,
     ],
-    work: () => put(written()),
+    work: () => api.put(PATH, body(written())),
   });
   if (done) toast(t("saved"));
   await redraw();
@@ -121,31 +121,20 @@ async function edit(text, spaceId, redraw) {
 
 export default {
   path: "admin/mails",
-  title: "admin.mails",
-  needs: "admin",
-  hidden: true,
   show(container) {
-    const body = frame(container, "mails", t("mails"));
+    const body = frame(container, "mails");
     load(body, async () => {
-      const [{ items }, { available, address }] = await Promise.all(
-        ["admin/spaces", "me/notifications"].map(
-          async (path) => (await apiRequest("GET", `/api/v1/${path}`)).body,
-        ),
-      );
+      const [items, { available, address }] = await Promise.all([
+        readSpaces(),
+        api.get("/api/v1/me/notifications"),
+      ]);
       const space = choice([["", t("allSpaces")], ...spaceChoices(items)], "");
-      const tongue = choice(
-        [
-          ["en", "English"],
-          ["ru", "Русский"],
-        ],
-        apiLanguage(),
-      );
+      const tongue = mailLanguageChoice(apiLanguage());
       const rows = el("div", { class: "admin-mails" });
       const draw = () =>
         load(rows, async () => {
           const spaceId = space.value;
-          const query = spaceId && `?space_id=${encodeURIComponent(spaceId)}`;
-          const texts = (await apiRequest("GET", `${PATH}${query}`)).body.items;
+          const { items: texts } = await api.get(PATH, { space_id: spaceId });
           if (spaceId !== space.value) return; // another space was selected during the request
           const row = (text) =>
             tableRow(
@@ -172,7 +161,7 @@ export default {
         el(
           "div",
           { class: "row filters" },
-          field(t("space"), space),
+          field(translate("book.space"), space),
           field(translate("messages.language"), tongue),
         ),
         rows,

@@ -1,13 +1,15 @@
 // The admin list of users, with the open invitations.
 
-import { apiRequest } from "../../lib/api.js";
-import { el, find } from "../../lib/dom.js";
+import { load } from "../../lib/components.js";
+import { choice, el, fill, find } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
 import { nameOf } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { empty, toast } from "../../lib/ui.js";
-import { button, check, choice, field, fill, form, frame, href, importLink, load, t } from "./common.js";
+import { button, empty, toast } from "../../lib/ui.js";
+import { check, field, form, frame, href, importLink, t } from "./common.js";
 import { invitations } from "./invitations.js";
 import { chips, person } from "./person.js";
 import { invitePeople, newcomersCard } from "./personal_invitations.js";
@@ -19,9 +21,9 @@ async function logEverybodyOut() {
   const done = await form({
     title: t("endAll"),
     content: [el("p", { text: t("endAllHint") }), check(t("endAllTokens"), tokens)],
-    send: t("endAll"),
+
     danger: true,
-    work: () => apiRequest("POST", "/api/v1/admin/end-sessions", { body: { tokens: tokens.checked } }),
+    work: () => api.post("/api/v1/admin/end-sessions", { tokens: tokens.checked }),
   });
   if (done) toast(t("saved"));
 }
@@ -48,7 +50,7 @@ function personRow(who, redraw) {
 
 function list(container) {
   const invited = invitations();
-  const body = frame(container, "people", t("people"), importLink("people"), invited.button);
+  const body = frame(container, "people", [importLink("people"), invited.button]);
   const newcomers = newcomersCard(() => draw());
   const [search, role, blocked] = [
     el("input", { type: "search", maxlength: 64, autocomplete: "off" }),
@@ -74,7 +76,7 @@ function list(container) {
   ];
   const table = dataTable(
     t("people"),
-    [t("displayName"), t("person.logIn"), t("groups"), t("standing"), ""],
+    [translate("app.fullName"), t("person.logIn"), t("groups"), t("standing"), ""],
     [],
   );
   const rows = find(table, "tbody");
@@ -96,18 +98,17 @@ function list(container) {
         }),
         cursor,
       };
-      const query = new URLSearchParams(Object.entries(given).filter(([, value]) => value));
-      const [{ body: page }] = await Promise.all([
-        apiRequest("GET", `/api/v1/admin/users?order=name&${query}`, { signal: asked.signal }),
+      const [page] = await Promise.all([
+        api.get("/api/v1/admin/users", { order: "name", ...given }, { signal: asked.signal }),
         spaces(),
       ]);
       if (!cursor) fill(rows);
       rows.append(...page.items.map((who) => personRow(who, redraw)));
       table.hidden = !rows.children.length;
-      const isAlone = !query.size && rows.children.length === 1;
+      const isAlone = !Object.values(given).some(Boolean) && rows.children.length === 1;
       fill(
         foot,
-        page.next && button(t("more"), () => draw(page.next)),
+        page.next && button(t("more"), () => draw(page.next), "quiet"),
         !page.next && table.hidden && el("p", { text: t("nobody") }),
         isAlone && empty(t("newcomers.alone"), importLink("people", "", t("newcomers.import"))),
       );
@@ -130,7 +131,7 @@ function list(container) {
     table,
     foot,
     invited.node,
-    el("div", { class: "row" }, button(t("endAll"), logEverybodyOut)),
+    el("div", { class: "row" }, button(t("endAll"), logEverybodyOut, "quiet")),
   );
   body.hidden = true; // hide until the card above the table has loaded, to avoid a layout shift
   Promise.all([draw(), newcomers.ready]).then(() => {
@@ -144,12 +145,5 @@ function list(container) {
 
 export default {
   path: "admin/people",
-  title: "admin.people",
-  needs: "admin",
-  hidden: true,
-  show(container, { id }) {
-    if (!id) return list(container);
-    person(container, id);
-    return undefined;
-  },
+  show: (container, { id }) => (id ? person(container, id) : list(container)),
 };

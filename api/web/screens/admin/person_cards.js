@@ -1,30 +1,28 @@
 // The groups, fixed desks and passes cards on a user's admin page. Each card takes the user's profile and a callback
 // that redraws the page.
 
-import { apiRequest } from "../../lib/api.js";
-import { card } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { card, linkButton } from "../../lib/components.js";
+import { choice, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { rowActions } from "../../lib/row_actions.js";
-import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
+import { labelOf, spaceName, spaceOf, spaces } from "../../lib/spaces.js";
 import { today } from "../../lib/time.js";
-import { assign, end } from "../desk/assignments.js";
-import { giveAway, termsText, words } from "../mine/assignments.js";
-import { amountText, holderText, lotsText, showWarnings } from "../passes/parts.js";
+import { button } from "../../lib/ui.js";
+import { assign, assignmentActions } from "../desk/assignments.js";
+import { termsText, words } from "../mine/assignments.js";
+import { amountText, holderText, lotsText } from "../passes/parts.js";
 import { correct, grant } from "../passes/staff.js";
-import { button, choice, field, form, href, t } from "./common.js";
+import { adminList, adminRow, changeMembers, field, form, href, readGroups, t } from "./common.js";
 
-const items = async (path) => (await apiRequest("GET", `/api/v1/${path}`)).body.items;
-
-const row = (title, note, actions) =>
-  el("li", {}, el("b", {}, title), note && el("span", { class: "note", text: note }), actions);
+const items = async (path) => (await api.get(`/api/v1/${path}`)).items;
 
 const listCard = (name, title, rows, emptyText, ...actions) =>
   card(
     `person-${name}`,
     title,
-    rows.length ? el("ul", { class: "admin-list" }, rows) : el("p", { class: "note", text: emptyText }),
+    rows.length ? adminList(rows) : el("p", { class: "note", text: emptyText }),
     el("div", { class: "row" }, actions),
   );
 
@@ -39,13 +37,8 @@ function pick(title, label, records) {
 }
 
 export async function groupsCard(person, redraw) {
-  const others = (await items("admin/groups")).filter(
-    ({ id }) => !person.groups.some((own) => own.id === id),
-  );
-  const change = async (id, body) => {
-    const path = `/api/v1/admin/groups/${encodeURIComponent(id)}/members`;
-    showWarnings((await apiRequest("POST", path, { body })).body);
-  };
+  const others = (await readGroups()).filter(({ id }) => !person.groups.some((own) => own.id === id));
+
   const add = async () => {
     const select = choice(
       others.map(({ id, name }) => [id, name]),
@@ -53,49 +46,47 @@ export async function groupsCard(person, redraw) {
     );
     await form({
       title: t("person.addToGroup"),
-      content: field(t("person.group"), select),
+      content: field(t("column.group"), select),
       send: t("save"),
-      work: () => change(select.value, { add: [person.id] }),
+      work: () => changeMembers(select.value, { add: [person.id] }),
     });
     await redraw();
   };
   const rows = person.groups.map(({ id, name }) => {
-    const act = () => change(id, { remove: [person.id] }).then(redraw);
-    return row(
+    const act = () => changeMembers(id, { remove: [person.id] }).then(redraw);
+    return adminRow(
+      {},
       el("a", { href: href("groups", { id }), text: name }),
       "",
-      rowActions(name, [{ name: "leave", text: t("takeAway"), act, primary: true }]),
+      rowActions(name, [{ name: "leave", text: translate("deputies.remove"), act, primary: true }]),
     );
   });
   const next = others.length
     ? button(t("person.addToGroup"), add, "", { data: { act: "join" } })
-    : el("a", { class: "button", href: href("groups"), text: t("newGroup") });
+    : linkButton(t("newGroup"), href("groups"));
   return listCard("groups", t("groups"), rows, t("person.noGroups"), next);
 }
 
 export async function fixedDesksCard(person, redraw) {
   const [assignments, all] = await Promise.all([items(`assignments?user_id=${person.id}`), spaces()]);
   const add = async () => {
-    const space = all.length > 1 ? spaceOf(await pick(words("assign"), t("space"), all)) : all[0];
+    const space =
+      all.length > 1 ? spaceOf(await pick(words("assign"), translate("book.space"), all)) : all[0];
     if (space) await assign({ space, date: today(space.timezone) }, person).finally(redraw);
   };
   const rows = assignments.map((assignment) => {
     const space = spaceOf(assignment.space_id);
-    const title = `${space?.name ?? assignment.space_id} · ${labelOf(assignment.space_id, assignment.seat_id)}`;
-    const action = (name, work, kind) => ({
-      name,
-      kind,
-      text: words(name),
-      act: () => work().finally(redraw),
-    });
-    return row(
+    const title = `${spaceName(assignment.space_id)} · ${labelOf(assignment.space_id, assignment.seat_id)}`;
+
+    return adminRow(
+      {},
       title,
       termsText(assignment),
       space &&
-        rowActions(title, [
-          { ...action("giveAway", () => giveAway(assignment), ""), primary: true },
-          action("end", () => end({ space }, assignment), "danger"),
-        ]),
+        rowActions(
+          title,
+          assignmentActions(() => assignment, redraw),
+        ),
     );
   });
   const next =
@@ -109,7 +100,8 @@ export async function passesCard(person, redraw) {
   const rows = balances.map((balance) => {
     const title = amountText(balance.balance, balance.unit);
     const act = () => correct(balance).finally(redraw);
-    return row(
+    return adminRow(
+      {},
       title,
       [balance.group && holderText(balance), lotsText(balance)].filter(Boolean).join(" · "),
       rowActions(title, [{ name: "correct", text: translate("passes.correct"), act, primary: true }]),
@@ -123,10 +115,6 @@ export async function passesCard(person, redraw) {
     button(translate("passes.grant"), () => grant([], person).finally(redraw), "", {
       data: { act: "grant" },
     }),
-    el("a", {
-      class: "button",
-      href: hash("desk/passes", { user_id: person.id }),
-      text: translate("passes.ledger"),
-    }),
+    linkButton(translate("passes.ledger"), hash("desk/passes", { user_id: person.id })),
   );
 }

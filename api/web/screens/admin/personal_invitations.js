@@ -1,16 +1,18 @@
 // Invites imported users to activate their accounts, by email or with a downloadable CSV of personal links.
 
-import { apiRequest } from "../../lib/api.js";
-import { card } from "../../lib/components.js";
+import { card, load, ValidationError } from "../../lib/components.js";
 import { csvOf } from "../../lib/csv.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { el, fill } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
+import { MAX_PAGE } from "../../lib/facts.js";
 import { apiLanguage, translate } from "../../lib/i18n.js";
+import { allPages } from "../../lib/pages.js";
+import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { nearMoment } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
-import { button, copyField, field, fill, form, load, showOnce, t, ValidationError } from "./forms.js";
+import { button, toast } from "../../lib/ui.js";
+import { copyField, field, form, showOnce, t } from "./forms.js";
 
 const MAX_LISTED = 50; // with more links than this, the dialog offers only the CSV download
 const MAX_COUNTED = 1000;
@@ -25,9 +27,9 @@ export async function invitePeople(userIds = null, byMail = true) {
   try {
     for (let remaining = 1; remaining; ) {
       const body = { user_ids: userIds, by_mail: byMail, language: apiLanguage() };
-      const response = await apiRequest("POST", "/api/v1/admin/invitations/people", { body });
-      invitations.push(...response.body.items);
-      ({ remaining } = response.body);
+      const response = await api.post("/api/v1/admin/invitations/people", body);
+      invitations.push(...response.items);
+      ({ remaining } = response);
     }
     if (!invitations.length) toast(t("newcomers.noneInvited"));
   } finally {
@@ -42,8 +44,13 @@ export async function invitePeople(userIds = null, byMail = true) {
 function showLinks(links) {
   const until = nearMoment(links[0].expires_at);
   if (links.length === 1)
-    return showOnce(nameOf(links[0]), t("invitedHint", { until }), links[0].url, t("done"));
-  const headings = [t("displayName"), t("column.email"), translate("app.login"), t("newcomers.link")];
+    return showOnce(nameOf(links[0]), t("invitedHint", { until }), links[0].url, translate("book.finish"));
+  const headings = [
+    translate("app.fullName"),
+    t("column.email"),
+    translate("app.login"),
+    t("newcomers.link"),
+  ];
   const rows = links.map((link) => [link.display_name ?? "", link.email ?? "", link.login, link.url]);
   const save = () => saveFile(csvOf([headings, ...rows]), "text/csv", "invitations.csv");
   const listed = (link) => el("div", {}, el("b", { text: nameOf(link) }), copyField(nameOf(link), link.url));
@@ -54,20 +61,9 @@ function showLinks(links) {
       el("div", { class: "row" }, button(t("newcomers.sheet"), save, "", { data: { act: "sheet" } })),
       links.length <= MAX_LISTED && links.map(listed),
     ],
-    send: t("done"),
+    send: translate("book.finish"),
     leave: false,
   });
-}
-
-async function readNewcomers() {
-  const people = [];
-  let after = "";
-  do {
-    const { body } = await apiRequest("GET", `/api/v1/admin/users?joined=no&blocked=no&limit=200${after}`);
-    people.push(...body.items);
-    after = body.next ? `&cursor=${body.next}` : "";
-  } while (after && people.length < MAX_COUNTED);
-  return { people: people.slice(0, MAX_COUNTED), isComplete: !after };
 }
 
 /**
@@ -87,7 +83,9 @@ export function newcomersCard(onInvited = () => {}) {
   };
   const redraw = () =>
     load(node, async () => {
-      const { people, isComplete } = await readNewcomers();
+      const query = { joined: "no", blocked: "no" };
+      const { items: people, cut } = await allPages("/api/v1/admin/users", query, MAX_COUNTED / MAX_PAGE);
+      const isComplete = !cut;
       const invited = people.filter((person) => person.invitation).map((person) => person.id);
       const uninvited = people.length - invited.length;
       const summary = [
@@ -136,7 +134,7 @@ function changeAddress({ login, email }) {
       };
       // Check first: an import that cannot give the new address still takes the old one away.
       for (const query of ["?dry_run=true", ""]) {
-        const view = (await apiRequest("POST", `/api/v1/admin/import${query}`, { body })).body;
+        const view = await api.post(`/api/v1/admin/import${query}`, body);
         const [fault] = [...view.lines, ...view.warnings];
         if (fault) throw new ValidationError(t(`line.${fault.code}`, fault));
       }
@@ -149,7 +147,7 @@ function changeAddress({ login, email }) {
 export function invitationCard(person, redraw) {
   const { id, invitation } = person;
   const action = (text, work, kind) => button(text, () => work().finally(redraw), kind);
-  const withdraw = () => apiRequest("DELETE", `/api/v1/admin/invitations/${invitation.id}`);
+  const withdraw = () => api.delete(`/api/v1/admin/invitations/${invitation.id}`);
   const status = invitation
     ? t(invitation.mailed ? "person.mailed" : "person.linked", {
         email: person.email,

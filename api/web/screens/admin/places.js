@@ -1,9 +1,11 @@
 // Form fields that list a new space's desks and meeting rooms, used in the setup guide and the "New space" dialog.
 
 import { el } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
 import { floorsOf } from "../../lib/spaces.js";
+import { button } from "../../lib/ui.js";
 import { MAX_CAPACITY } from "./facts.js";
-import { button, changedOf, field, t } from "./forms.js";
+import { changedOf, field, t } from "./forms.js";
 import { USUAL_CAPACITY } from "./rooms.js";
 import { changeSeats, removalOf } from "./seat_forms.js";
 import { checkedNames, nameKey, seatListField, seatListOf } from "./seat_list.js";
@@ -25,7 +27,12 @@ export function typedOf(seats) {
 /** Build the inputs for one floor. Desks are required only on the first floor in the form. */
 function floorFields(typed, { isFirst, autofocus }) {
   const name = el("input", { name: "floor", value: typed.floor, maxlength: 100, autocomplete: "off" });
-  const desks = seatListField({ value: typed.desks, label: t("seats"), autofocus, required: isFirst });
+  const desks = seatListField({
+    value: typed.desks,
+    label: translate("book.seats"),
+    autofocus,
+    required: isFirst,
+  });
   const rooms = el("input", {
     name: "rooms",
     value: typed.rooms,
@@ -33,7 +40,7 @@ function floorFields(typed, { isFirst, autofocus }) {
     autocomplete: "off",
     spellcheck: "false",
   });
-  const nameField = field(t("plan.floor"), name);
+  const nameField = field(translate("book.floor"), name);
   const node = el(
     "div",
     { class: "seat-list seat-floor" },

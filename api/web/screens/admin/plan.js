@@ -2,11 +2,13 @@
 //
 // plan/draft.js holds the state, plan/canvas.js renders it, and plan/gestures.js and plan/controls.js modify it.
 
-import { el } from "../../lib/dom.js";
+import { ValidationError } from "../../lib/components.js";
+import { el, fill, setOptions } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
 import { boundsOf } from "../../lib/plan/geometry.js";
-import { busy, toast } from "../../lib/ui.js";
+import { busy, button, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
-import { button, change, field, fill, form, readSpace, t, ValidationError } from "./common.js";
+import { change, field, form, readSpace, t } from "./common.js";
 import { PICTURE_TYPES, readPicture, savePicture } from "./picture.js";
 import { Canvas, describe } from "./plan/canvas.js";
 import { commandsOf, onKey, selectionFields, toolbar, tray } from "./plan/controls.js";
@@ -31,7 +33,7 @@ function unitsFor(draft, { width, height }) {
 /** Build the floor selector and the buttons that upload or remove the floor's background image. */
 function floorControls(draft, report, addresses) {
   const chooser = el("select", {
-    "aria-label": t("plan.floor"),
+    "aria-label": translate("book.floor"),
     on: { change: () => draft.showFloor(chooser.value) },
   });
   const addFloor = async () => {
@@ -45,7 +47,7 @@ function floorControls(draft, report, addresses) {
     if (name) draft.showFloor(name);
   };
   const file = el("input", { type: "file", name: "picture", accept: PICTURE_TYPES, hidden: true });
-  const upload = el("button", { type: "button", on: { click: () => file.click() } });
+  const upload = button("", () => file.click());
   /** @type {Promise<unknown> | null} */
   let reading = null; // set while an image file is being read into the draft
   const read = (chosen) =>
@@ -69,19 +71,26 @@ function floorControls(draft, report, addresses) {
     });
   };
   file.addEventListener("change", () => file.files?.length && take(file.files[0]));
-  const remove = button(t("plan.removeImage"), () => {
-    draft.setPicture(null);
-    upload.focus();
-  });
+  const remove = button(
+    t("plan.removeImage"),
+    () => {
+      draft.setPicture(null);
+      upload.focus();
+    },
+    "quiet",
+  );
   const update = () => {
     const floors = draft.floors();
-    fill(chooser, ...floors.map((value) => el("option", { value, text: value || t("plan.mainFloor") })));
-    chooser.value = draft.floor;
+    setOptions(
+      chooser,
+      floors.map((value) => [value, value || translate("book.main-floor")]),
+      draft.floor,
+    );
     chooser.hidden = floors.length < 2 && !draft.floor;
     remove.hidden = !draft.now.pictures.has(draft.floor);
     upload.textContent = t(remove.hidden ? "plan.uploadImage" : "plan.replaceImage");
   };
-  const nodes = [chooser, upload, file, remove, button(t("plan.addFloor"), addFloor)];
+  const nodes = [chooser, upload, file, remove, button(t("plan.addFloor"), addFloor, "quiet")];
   return { nodes, update, take, reading: () => reading };
 }
 
@@ -101,12 +110,7 @@ function toolSwitch(draft) {
     },
   };
   const buttons = ["select", "draw"].map((tool) =>
-    el("button", {
-      type: "button",
-      text: t(`plan.${tool}`),
-      data: { tool },
-      on: { click: () => tools.choose(tool) },
-    }),
+    button(t(`plan.${tool}`), () => tools.choose(tool), "", { data: { tool } }),
   );
   // A multi-select toggle for touch screens, which have no Shift key.
   const several = el("button", { type: "button", class: "plan-several", text: t("plan.several") });

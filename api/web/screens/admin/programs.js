@@ -1,18 +1,19 @@
 // The admin screen for API clients: service accounts with their tokens, and the keys that sign access tokens.
 
-import { apiRequest } from "../../lib/api.js";
-import { card } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { card, load } from "../../lib/components.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { nearMoment } from "../../lib/time.js";
+import { button } from "../../lib/ui.js";
 import { createToken, tokenList } from "../account/tokens.js";
-import { button, check, choice, field, fill, form, frame, load, t } from "./common.js";
+import { adminList, adminRow, check, confirmForm, exactInput, field, form, frame, t } from "./common.js";
 
 const SERVICES = "/api/v1/admin/service-accounts";
 const KEYS = "/api/v1/admin/keys";
 
 function add() {
-  const login = el("input", { name: "login", required: true, autocomplete: "off", autocapitalize: "none" });
+  const login = exactInput("login");
   const description = el("input", { name: "description", maxlength: 200 });
   const admin = el("input", { type: "checkbox" });
   return form({
@@ -21,13 +22,11 @@ function add() {
     content: [
       field(translate("app.login"), login),
       field(t("description"), description),
-      check(t("administrator"), admin),
+      check(translate("account.admin"), admin),
     ],
     work: () => {
       const role = admin.checked ? "admin" : "user";
-      return apiRequest("POST", SERVICES, {
-        body: { login: login.value.trim(), description: description.value, role },
-      });
+      return api.post(SERVICES, { login: login.value.trim(), description: description.value, role });
     },
   });
 }
@@ -35,14 +34,17 @@ function add() {
 function serviceCard(each, draw) {
   const owner = { path: `${SERVICES}/${each.id}/tokens`, role: each.role, changed: draw };
   const remove = () =>
-    form({
-      title: each.login,
-      danger: true,
-      send: t("removeSink"),
-      content: el("p", { text: t("programs.removeHint") }),
-      work: () => apiRequest("DELETE", `${SERVICES}/${each.id}`),
-    });
-  const notes = [each.description, each.role === "admin" && t("administrator"), each.blocked && t("blocked")];
+    confirmForm(
+      each.login,
+      t("programs.removeHint"),
+      () => api.delete(`${SERVICES}/${each.id}`),
+      t("removeSink"),
+    );
+  const notes = [
+    each.description,
+    each.role === "admin" && translate("account.admin"),
+    each.blocked && t("blocked"),
+  ];
   return card(
     `service-${each.id}`,
     each.login,
@@ -51,8 +53,8 @@ function serviceCard(each, draw) {
     el(
       "div",
       { class: "row" },
-      button(translate("tokens.new"), () => createToken(owner)),
-      button(t("removeSink"), () => remove().then(draw)),
+      button(translate("tokens.new"), () => createToken(owner), "quiet"),
+      button(t("removeSink"), () => remove().then(draw), "quiet"),
     ),
   );
 }
@@ -72,36 +74,37 @@ function rotate(newest = { algorithm: "EdDSA", max_age_days: 90 }) {
   const revoke = el("input", { type: "checkbox" });
   return form({
     title: t("keys.rotate"),
-    send: t("keys.rotate"),
+
     content: [
       field(t("keys.algorithm"), algorithm),
       field(t("keys.days"), days),
       check(t("keys.revoke"), revoke),
     ],
     work: () =>
-      apiRequest("POST", `${KEYS}/rotate`, {
-        body: { algorithm: algorithm.value, max_age_days: Number(days.value), revoke: revoke.checked },
+      api.post(`${KEYS}/rotate`, {
+        algorithm: algorithm.value,
+        max_age_days: Number(days.value),
+        revoke: revoke.checked,
       }),
   });
 }
 
 function keysCard(keys, draw) {
   const row = (each) =>
-    el(
-      "li",
-      { data: { status: each.status } },
-      el("b", { text: `${each.algorithm} ${each.id.slice(0, 8)}` }),
-      el("span", { class: "note", text: `${t(`keys.${each.status}`)} · ${nearMoment(each.signs_from)}` }),
+    adminRow(
+      { status: each.status },
+      `${each.algorithm} ${each.id.slice(0, 8)}`,
+      `${t(`keys.${each.status}`)} · ${nearMoment(each.signs_from)}`,
     );
   return card(
     "signing-keys",
     t("keys"),
     el("p", { class: "note", text: t("keys.hint") }),
-    keys.length ? el("ul", { class: "admin-list" }, keys.map(row)) : el("p", { text: t("keys.none") }),
+    keys.length ? adminList(keys.map(row)) : el("p", { text: t("keys.none") }),
     el(
       "div",
       { class: "row" },
-      button(t("keys.rotate"), () => rotate(keys.at(-1)).then(draw)),
+      button(t("keys.rotate"), () => rotate(keys.at(-1)).then(draw), "quiet"),
     ),
   );
 }
@@ -110,24 +113,23 @@ function show(container) {
   const body = frame(
     container,
     "programs",
-    t("programs"),
     button(t("programs.add"), () => add().then(draw), "main"),
   );
   const draw = () =>
     load(body, async () => {
-      const [services, keys] = await Promise.all([apiRequest("GET", SERVICES), apiRequest("GET", KEYS)]);
+      const [services, keys] = await Promise.all([api.get(SERVICES), api.get(KEYS)]);
       fill(
         body,
         el("p", { class: "note", text: t("programs.hint") }),
         el(
           "div",
           { class: "panels" },
-          services.body.items.map((each) => serviceCard(each, draw)),
-          keysCard(keys.body.signing_keys, draw),
+          services.items.map((each) => serviceCard(each, draw)),
+          keysCard(keys.signing_keys, draw),
         ),
       );
     });
   draw();
 }
 
-export default { path: "admin/programs", title: "admin.programs", needs: "admin", hidden: true, show };
+export default { path: "admin/programs", show };

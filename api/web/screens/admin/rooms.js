@@ -1,8 +1,7 @@
 // Admin forms for meeting rooms: the kind and capacity fields of a seat, and the tab with the room rules.
 
-import { el } from "../../lib/dom.js";
-import { toast } from "../../lib/ui.js";
-import { change, changedOf, choice, field, fill, settings, t } from "./common.js";
+import { choice, el, fill } from "../../lib/dom.js";
+import { changedOf, field, save, settings, t, whenChanged } from "./common.js";
 import { MAX_CAPACITY } from "./facts.js";
 import { limitFields } from "./limits.js";
 import { numberSetting, UNITS } from "./sentences.js";
@@ -35,8 +34,7 @@ export function kindFields(seats) {
   const update = () => {
     capacityField.hidden = capacity.disabled = kind.value !== "room";
   };
-  kind.addEventListener("change", update);
-  update();
+  whenChanged([kind], update);
   return {
     nodes: [field(t("column.kind"), kind), capacityField],
     changesOf: (seat) =>
@@ -64,10 +62,7 @@ export default function roomRules(body, held, redraw) {
       ...(Object.keys(policy).length > 0 && { room_policy: policy }),
       ...(gap.read() !== savedGap && { room_gap_minutes: gap.read() }),
     };
-    if (!Object.keys(patch).length) return toast(t("nothingChanged"));
-    if (!(await change(held, { body: patch, title: t("tab.rooms") }))) return null;
-    toast(t("saved"));
-    return redraw();
+    return save(held, { body: patch, title: t("tab.rooms") }, redraw);
   };
   const hint = el("p", { class: "note", text: t("roomRulesHint") });
   fill(body, settings([hint, el("div", {}, gap.node, limits.common, limits.rare)], store));

@@ -1,24 +1,12 @@
 // A space's Rules tab: limits, check-in, zones, groups and day parts, in one form with a single Save button.
 
-import { apiRequest } from "../../lib/api.js";
-import { el, find } from "../../lib/dom.js";
-import { toast } from "../../lib/ui.js";
+import { errorMessage, ValidationError } from "../../lib/components.js";
+import { el, fill, find } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
+import { button, toast } from "../../lib/ui.js";
 import { exemptNote } from "../passes/parts.js";
-import {
-  button,
-  change,
-  changedOf,
-  clockInput,
-  clockOf,
-  endClockOf,
-  errorMessage,
-  field,
-  fill,
-  folded,
-  settings,
-  t,
-  ValidationError,
-} from "./common.js";
+import { change, changedOf, clockInput, clockOf, endClockOf, field, folded, settings, t } from "./common.js";
 import { groupLimits, zoneRules } from "./exceptions.js";
 import { MAX_DAY_PARTS, MAX_GRACE_MINUTES } from "./facts.js";
 import { limitFields } from "./limits.js";
@@ -41,10 +29,10 @@ function dayParts(known) {
     const line = el(
       "div",
       { class: "row admin-line" },
-      field(t("partName"), el("input", { name: "part", required: true, maxlength: 64, value: name })),
-      field(t("partStarts"), clockInput(starts, t("partStarts"), { name: "starts" })),
+      field(t("name"), el("input", { name: "part", required: true, maxlength: 64, value: name })),
+      field(translate("book.from"), clockInput(starts, translate("book.from"), { name: "starts" })),
       field(t("partEnds"), clockInput(ends, t("partEnds"), { name: "ends" })),
-      button(t("removePart"), remove),
+      button(t("remove"), remove, "quiet"),
     );
     return line;
   };
@@ -54,7 +42,7 @@ function dayParts(known) {
     find(line, "input").focus();
     count();
   };
-  const more = button(t("addDayPart"), add, "");
+  const more = button(t("addDayPart"), add);
   list.append(...known.map(row));
   count();
   const read = () =>
@@ -70,9 +58,9 @@ function dayParts(known) {
 
 export default async function rules(body, held, redraw) {
   const checkInPath = `/spaces/${encodeURIComponent(held.id)}/checkin`;
-  const [{ body: checkInRule }, { body: groups }] = await Promise.all([
-    apiRequest("GET", `/api/v1${checkInPath}`),
-    apiRequest("GET", "/api/v1/admin/groups"),
+  const [checkInRule, groups] = await Promise.all([
+    api.get(`/api/v1${checkInPath}`),
+    api.get("/api/v1/admin/groups"),
   ]);
   const limits = limitFields(held.space.policy, { ofSpace: true });
   const checkIn = numberSetting("grace", checkInRule.grace_minutes, CHECK_IN);
@@ -105,7 +93,7 @@ export default async function rules(body, held, redraw) {
     }
     if (grace !== savedGrace) {
       try {
-        await apiRequest("POST", `/api/v1/admin${checkInPath}`, { body: { grace_minutes: grace } });
+        await api.post(`/api/v1/admin${checkInPath}`, { grace_minutes: grace });
       } catch (problem) {
         // Only a 4xx is a definite refusal; after any other error the change may have been applied.
         const isRefused = problem.status >= 400 && problem.status < 500;

@@ -1,9 +1,10 @@
 // Parser and live-preview input for typed lists of desk names. The command line uses the same grammar, in
 // client/seat_lists.py.
 
-import { el } from "../../lib/dom.js";
+import { ValidationError } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
 import { MAX_SEATS } from "./facts.js";
-import { field, fill, t, ValidationError } from "./forms.js";
+import { field, t } from "./forms.js";
 
 const MAX_NAME = 100;
 const MAX_PREVIEWED = 12; // a range with more names than this is abbreviated in the preview
@@ -113,7 +114,7 @@ export function seatListField({
   });
   input.value = value;
   const status = el("p", { role: "status" });
-  const chips = el("ul", { tabindex: 0, "aria-label": t("list.preview") });
+  const chips = el("ul", { tabindex: 0, "aria-label": t("preview") });
   const update = () => {
     /** @type {string[]} */
     let names = [];

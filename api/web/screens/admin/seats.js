@@ -1,33 +1,24 @@
 // A space's desks tab: a searchable list with multi-select. Its dialogs are in seat_forms.js.
 
-import { apiRequest } from "../../lib/api.js";
 import { chip } from "../../lib/components.js";
-import { el, icon } from "../../lib/dom.js";
+import { el, fill, icon } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
 import { searchKey } from "../../lib/search.js";
 import { nameOf } from "../../lib/session.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { momentName } from "../../lib/time.js";
-import { busy, empty } from "../../lib/ui.js";
+import { button, empty } from "../../lib/ui.js";
 import { pathOf as assignmentsPath, termsText } from "../mine/assignments.js";
-import { attributesText, button, fill, folded, href, importLink, save, seatsText, t } from "./common.js";
+import { attributesText, folded, href, importLink, save, seatsText, t } from "./common.js";
 import { seatFields } from "./fields.js";
 import { add, edit, outages, pathOf, remove } from "./seat_forms.js";
 
 const SEARCH_FROM = 12; // show the search field if there are at least this many desks
 
 const action = (drawing, text, seat, work) =>
-  el(
-    "button",
-    {
-      type: "button",
-      class: "quiet",
-      "aria-label": `${text}: ${seat.label}`,
-      on: { click: (event) => busy(event.currentTarget, work) },
-    },
-    icon(drawing),
-    el("span", { text }),
-  );
+  button([icon(drawing), text], work, "quiet", { "aria-label": `${text}: ${seat.label}` });
 
 function row(held, seat, assignments, redraw) {
   const tick = el("input", { type: "checkbox", "aria-label": t("desks.select", { seat: seat.label }) });
@@ -133,9 +124,15 @@ function list(held, assignments, redraw) {
     }
     update();
   });
-  const headings = ["seat", "plan.floor", "zone", "attributes", "desks.holder"].map((key) => t(key));
+  const headings = [
+    translate("book.seat"),
+    translate("book.floor"),
+    t("zone"),
+    t("attributes"),
+    t("desks.holder"),
+  ];
   const table = dataTable(
-    t("seats"),
+    translate("book.seats"),
     [all, ...headings, ""],
     rows.map((each) => each.node),
   );
@@ -165,9 +162,7 @@ function retiredList(held, redraw) {
 }
 
 export default async function seats(body, held, redraw) {
-  const assignments = held.retired
-    ? []
-    : (await apiRequest("GET", assignmentsPath({ space_id: held.id }))).body.items;
+  const assignments = held.retired ? [] : (await api.get(assignmentsPath({ space_id: held.id }))).items;
   const count = held.space.seats.length;
   const { search, node } = list(held, assignments, redraw);
   fill(

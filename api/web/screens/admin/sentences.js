@@ -1,8 +1,8 @@
 // Form controls for a setting: a switch plus a sentence with a number field, such as "At most [20] [hours] a week".
 
-import { el } from "../../lib/dom.js";
-import { locale } from "../../lib/i18n.js";
-import { choice, t } from "./forms.js";
+import { choice, el } from "../../lib/dom.js";
+import { locale, translate } from "../../lib/i18n.js";
+import { t } from "./forms.js";
 
 const MAX_STORED = 100_000; // Upper limit for any number in a policy.
 const GAP = "\n"; // Placeholder that marks the position of the input fields in a translated sentence.
@@ -65,7 +65,7 @@ export function numberSetting(name, stored, { units, usual, max = MAX_STORED, st
     value: count,
     step: "any",
     inputmode: "decimal",
-    "aria-label": `${title}: ${t("amount")}`,
+    "aria-label": `${title}: ${translate("passes.amount")}`,
   });
   const names = Object.keys(units);
   const unit = choice(

@@ -1,22 +1,21 @@
 // The admin screen for one space, with tabs for seats, plan, hours, exceptions, limits and general settings. Each tab
 // renders from the fetched space (`held`), which includes the revision that the next update must send.
 
+import { load } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { durationName } from "../../lib/time.js";
+import { button } from "../../lib/ui.js";
 import {
-  button,
   changedOf,
-  choice,
   field,
-  fill,
   folded,
   frame,
   href,
-  load,
   nestLinks,
   readSpace,
   save,
+  section,
   settings,
   t,
 } from "./common.js";
@@ -96,10 +95,9 @@ function general(body, held, redraw) {
   fill(
     body,
     shape,
-    el(
-      "section",
-      { class: "card admin-form" },
-      el("h2", { text: t(words) }),
+    section(
+      t(words),
+      "admin-form",
       el("p", { text: t(`${words}Hint`) }),
       el("div", { class: "row" }, button(t(words), retire, retired ? "main" : "danger")),
     ),
@@ -112,10 +110,8 @@ const TABS = { seats, plan, hours, days, rules, rooms, general };
 export default {
   path: "admin/space",
   title: "admin.spaces",
-  needs: "admin",
-  hidden: true,
   show(container, { id, tab = "seats" }) {
-    const body = frame(container, "spaces", id);
+    const body = frame(container, "spaces", [], id);
     /** @type {(() => void) | null | undefined} */
     let leave = null;
     let gone = false;

@@ -1,24 +1,14 @@
 // The form fields for a new space and the requests that create it, shared by the setup guide and the "New space"
 // dialog.
 
-import { apiRequest } from "../../lib/api.js";
-import { el, find } from "../../lib/dom.js";
+import { ValidationError } from "../../lib/components.js";
+import { choice, el, find } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
-import { locale } from "../../lib/i18n.js";
-import { weekdayPicker } from "../../lib/pickers.js";
-import { localText, timeName } from "../../lib/time.js";
-import {
-  change,
-  changedOf,
-  choice,
-  clockInput,
-  clockOf,
-  endClockOf,
-  field,
-  readSpace,
-  t,
-  ValidationError,
-} from "./common.js";
+import { locale, translate } from "../../lib/i18n.js";
+import { minutesOf, weekdayPicker } from "../../lib/pickers.js";
+import { api } from "../../lib/requests.js";
+import { localText, timeName, zoneHere } from "../../lib/time.js";
+import { change, changedOf, clockInput, clockOf, endClockOf, field, readSpace, t } from "./common.js";
 
 const WHOLE_DAY = "day";
 const SUGGESTED = "suggested";
@@ -30,13 +20,11 @@ const withSlot = (draft, seats) => ({
   slot_minutes: draft.slot_minutes ?? (seats.some((seat) => seat.capacity) ? 30 : 60),
 });
 
-const minutesOf = (clock) => Number(clock.slice(0, 2)) * 60 + Number(clock.slice(3));
-
 /** Return the default form values for a new space. */
 export const newDraft = () => ({
   name: "",
   address: "",
-  timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+  timezone: zoneHere(),
   days: WEEKDAYS.slice(0, 5),
   opens: "08:00",
   closes: "20:00",
@@ -154,7 +142,7 @@ export function hoursFields(draft) {
   const chosen = draft.slot_minutes === length() ? WHOLE_DAY : (draft.slot_minutes ?? SUGGESTED);
   const slotText = (each) =>
     typeof each === "string"
-      ? t(each === WHOLE_DAY ? "setup.wholeDay" : "setup.suggestedSlot")
+      ? translate(each === WHOLE_DAY ? "book.whole-day" : "admin.setup.suggestedSlot")
       : each % 60
         ? t("setup.minutes", { count: each })
         : t("setup.hours", { count: each / 60 });
@@ -174,13 +162,13 @@ export function hoursFields(draft) {
         { class: "setup-times" },
         field(t("opens"), opens),
         field(t("closes"), closes),
-        field(t("setup.slot"), slot),
+        field(t("slot"), slot),
       ),
       chosen === SUGGESTED && el("p", { class: "note", text: t("setup.suggestedSlotHint") }),
     ],
     read,
     check() {
-      if (!read().days.length) throw new ValidationError(t("setup.noDays"));
+      if (!read().days.length) throw new ValidationError(translate("assignments.someDay"));
       if (length() <= 0) throw new ValidationError(t("setup.closesEarly"));
       if (withSlot(read(), []).slot_minutes > length()) throw new ValidationError(t("setup.slotTooLong"));
     },
@@ -198,7 +186,7 @@ export async function createSpace({ days: _, address, ...draft }, seats) {
     seats: seats.filter((seat) => !seat.capacity).map(({ label }) => ({ label })),
   };
   try {
-    return await readSpace((await apiRequest("POST", "/api/v1/admin/spaces", { body })).body.space_id);
+    return await readSpace((await api.post("/api/v1/admin/spaces", body)).space_id);
   } catch (problem) {
     throw problem.code === "space-exists"
       ? new ValidationError(t("setup.nameTaken", { name: draft.name }))

@@ -1,22 +1,13 @@
 // The admin list of spaces, with the setup checklist and the actions that create and delete a space.
 
-import { apiRequest } from "../../lib/api.js";
+import { load } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
-import { toast } from "../../lib/ui.js";
-import {
-  button,
-  fill,
-  folded,
-  form,
-  frame,
-  hoursText,
-  href,
-  load,
-  readSpace,
-  seatsText,
-  t,
-} from "./common.js";
+import { el, fill } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { adminPath, api } from "../../lib/requests.js";
+import { go } from "../../lib/route.js";
+import { button, toast } from "../../lib/ui.js";
+import { folded, form, frame, hoursText, href, readSpace, seatsText, section, t } from "./common.js";
 import { matchSeats, placeFields } from "./places.js";
 import { checklistCard, readProgress, welcomeCard } from "./setup/checklist.js";
 import { createSpace, hoursFields, nameFields, newDraft, reviseSpace } from "./space_fields.js";
@@ -40,7 +31,7 @@ async function create() {
       return reviseSpace(held, draft);
     },
   });
-  if (held) location.hash = href("space", { id: held.id });
+  if (held) go("admin/space", { id: held.id });
 }
 
 /** Build the card with the delete button for a space that has never been booked. */
@@ -50,14 +41,13 @@ export function deletionCard(held) {
     const title = t("desks.deleteTitle", { what: name });
     if (!(await confirmDialog(t("deleteSpaceHint"), { danger: true, title, confirm: t("deleteSpace") })))
       return;
-    await apiRequest("DELETE", `/api/v1/admin/spaces/${encodeURIComponent(held.id)}`);
+    await api.delete(adminPath("spaces", held.id));
     toast(t("desks.deleted", { what: name }));
-    location.hash = href("spaces");
+    go("admin/spaces");
   };
-  return el(
-    "section",
-    { class: "card admin-form" },
-    el("h2", { text: t("deleteSpace") }),
+  return section(
+    t("deleteSpace"),
+    "admin-form",
     el("p", { text: t("deleteSpaceHint") }),
     el("div", { class: "row" }, button(t("deleteSpace"), remove, "danger")),
   );
@@ -65,7 +55,7 @@ export function deletionCard(held) {
 
 function card({ space, retired }) {
   const open = new Set(Object.values(space.hours).filter(Boolean).map(hoursText));
-  const hours = open.size ? hoursText(space) : t("closed");
+  const hours = open.size ? hoursText(space) : translate("book.state.closed");
   return el(
     "li",
     { class: `card${retired ? " past" : ""}`, data: { space: space.id } },
@@ -89,9 +79,8 @@ function warnings({ spaces, unlimited, setup }) {
 export default {
   path: "admin/spaces",
   title: "admin.nav",
-  needs: "admin",
   show(container) {
-    const body = frame(container, "spaces", t("spaces"), button(t("newSpace"), create, "main"));
+    const body = frame(container, "spaces", button(t("newSpace"), create, "main"));
     load(body, async () => {
       const progress = await readProgress();
       const cards = (spaces) => el("ul", { class: "admin-cards" }, spaces.map(card));

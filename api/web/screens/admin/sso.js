@@ -1,26 +1,27 @@
 // The single sign-on admin screen: identity providers, users awaiting approval, and the accounts that may still log in
 // with a password.
 
-import { apiRequest } from "../../lib/api.js";
+import { load, ValidationError } from "../../lib/components.js";
 import { mayLeave } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { nearMoment } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 import {
-  button,
+  adminList,
   check,
-  choice,
+  confirmForm,
+  exactInput,
   field,
-  fill,
   folded,
   form,
   frame,
-  load,
+  readGroups,
+  section,
   settings,
   t,
-  ValidationError,
 } from "./common.js";
 import { FIRST_LOG_INS } from "./facts.js";
 import { beginTest, testResult } from "./sso_test.js";
@@ -46,8 +47,7 @@ const NEW = {
 };
 
 const words = (text) => text.split(/[\s,]+/).filter(Boolean);
-const input = (name, value, more = {}) =>
-  el("input", { name, value, autocomplete: "off", autocapitalize: "none", spellcheck: "false", ...more });
+const input = (name, value, more = {}) => exactInput(name, { value, required: false, ...more });
 
 /** Build the provider preset dropdown. Choosing a preset fills in the other fields of the form. */
 function presetField(presets) {
@@ -72,7 +72,7 @@ function presetField(presets) {
 
 /** Open the dialog that adds or edits an identity provider, and resolve with the saved provider. */
 async function edit(now, presets = []) {
-  const groups = (await apiRequest("GET", "/api/v1/admin/groups")).body.items;
+  const groups = await readGroups();
   const mapped = groups.map(({ id }) => input(null, now.groups[id]));
   const line = (name, more = {}, hint = "") => field(t(`sso.${name}`), input(name, now[name], more), hint);
   const fixed = { required: true, readonly: Boolean(now.id) };
@@ -128,20 +128,19 @@ async function edit(now, presets = []) {
           groups.map((each, at) => [each.id, mapped[at].value]).filter(([, name]) => name),
         ),
       };
-      return (await apiRequest("PUT", `${PATH}/providers/${id}`, { body })).body;
+      return await api.put(`${PATH}/providers/${id}`, body);
     },
   });
 }
 
 function providerCard(each, act, warning) {
   const remove = () =>
-    form({
-      title: each.name,
-      danger: true,
-      send: t("removeSink"),
-      content: el("p", { text: t("sso.removeHint") }),
-      work: () => apiRequest("DELETE", `${PATH}/providers/${each.id}`),
-    });
+    confirmForm(
+      each.name,
+      t("sso.removeHint"),
+      () => api.delete(`${PATH}/providers/${each.id}`),
+      t("removeSink"),
+    );
   return el(
     "section",
     { class: "card admin-form", data: { provider: each.id } },
@@ -150,13 +149,13 @@ function providerCard(each, act, warning) {
     warning && el("p", { class: "bad", role: "alert", text: t("sso.unchecked") }),
     warning && el("p", { class: "admin-answer", text: warning }),
     el("p", { class: "note", text: t("sso.addresses") }),
-    ...Object.entries(ADDRESSES).map(([name, label]) =>
+    Object.entries(ADDRESSES).map(([name, label]) =>
       field(label, input(name, each[name], { readonly: true })),
     ),
     el(
       "div",
       { class: "row" },
-      button(t("sso.test"), async () => (await mayLeave()) && beginTest(each), ""),
+      button(t("sso.test"), async () => (await mayLeave()) && beginTest(each)),
       act(t("edit"), () => edit(each)),
       act(t("removeSink"), remove),
     ),
@@ -176,7 +175,7 @@ function applicantRow(each, act) {
     t(`sso.holder.${account.status}`, {
       name: [account.display_name, account.login].filter(Boolean).join(", "),
     });
-  const admit = (login, existing) => apiRequest("POST", `${path}/approve`, { body: { login, existing } });
+  const admit = (login, existing) => api.post(`${path}/approve`, { login, existing });
   const approve = () => {
     const [login, existing] = [
       input("login", each.login, { required: true }),
@@ -206,7 +205,7 @@ function applicantRow(each, act) {
       isImported &&
         act(t("sso.approveAs", { login: account.login }), () => admit(account.login, true), "main"),
       act(isImported ? t("sso.otherAccount") : translate("desk.do.approve"), approve),
-      act(translate("desk.do.decline"), () => apiRequest("DELETE", path)),
+      act(translate("desk.do.decline"), () => api.delete(path)),
     ),
   );
 }
@@ -214,9 +213,7 @@ function applicantRow(each, act) {
 function passwords(named) {
   const logins = input("logins", named.join(", "));
   return settings(field(t("sso.breakGlass"), logins, t("sso.breakGlassHint")), async () => {
-    await apiRequest("PUT", `${PATH}/break-glass`, {
-      body: { logins: logins.value.match(/[^\s,](?:[^,]*[^\s,])?/g) ?? [] },
-    });
+    await api.put(`${PATH}/break-glass`, { logins: logins.value.match(/[^\s,](?:[^,]*[^\s,])?/g) ?? [] });
     toast(t("saved"));
   });
 }
@@ -229,26 +226,16 @@ function show(container, { code = "" }) {
   const body = frame(
     container,
     "sso",
-    t("sso"),
-    act(t("sso.add"), async () => edit(NEW, (await apiRequest("GET", PATH)).body.presets), "main"),
+    act(t("sso.add"), async () => edit(NEW, (await api.get(PATH)).presets), "main"),
   );
   const draw = (saved) =>
     load(body, async () => {
-      const { providers, applicants, break_glass: named } = (await apiRequest("GET", PATH)).body;
+      const { providers, applicants, break_glass: named } = await api.get(PATH);
       fill(
         body,
         result,
         applicants.length > 0 &&
-          el(
-            "section",
-            { class: "card" },
-            el("h2", { text: t("sso.waiting") }),
-            el(
-              "ul",
-              { class: "admin-list" },
-              applicants.map((each) => applicantRow(each, act)),
-            ),
-          ),
+          section(t("sso.waiting"), "", adminList(applicants.map((each) => applicantRow(each, act)))),
         providers.map((each) => providerCard(each, act, saved?.id === each.id && saved.warning)),
         providers.length ? passwords(named) : el("p", { text: t("sso.none") }),
       );
@@ -256,4 +243,4 @@ function show(container, { code = "" }) {
   draw();
 }
 
-export default { path: "admin/sso", title: "admin.sso", needs: "admin", hidden: true, show };
+export default { path: "admin/sso", show };

@@ -1,17 +1,18 @@
 // The single sign-on test login: redirects to a provider, then shows the returned claims and the outcome that a real
 // login would have.
 
-import { apiRequest } from "../../lib/api.js";
 import { BASE_PATH } from "../../lib/base_path.js";
-import { el } from "../../lib/dom.js";
-import { button, fill, folded, load, t } from "./common.js";
+import { load } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
+import { button } from "../../lib/ui.js";
+import { folded, readGroups, section, t } from "./common.js";
 
 const PATH = "/api/v1/admin/sso";
 
 export async function beginTest(provider) {
-  location.assign(
-    BASE_PATH + (await apiRequest("POST", `${PATH}/providers/${provider.id}/test`, { body: {} })).body.path,
-  );
+  location.assign(BASE_PATH + (await api.post(`${PATH}/providers/${provider.id}/test`, {})).path);
 }
 
 const facts = (rows) =>
@@ -36,12 +37,12 @@ const claimList = (title, claims, open) =>
 
 const accountFacts = (account, groups) =>
   facts([
-    [t("sso.test.login"), account.login],
+    [translate("app.login"), account.login],
     [t("sso.test.name"), account.display_name || "—"],
     [t("sso.test.address"), account.address ?? "—"],
-    [t("sso.test.role"), t(`sso.test.role.${account.role}`)],
+    [t("role"), t(account.role === "admin" ? "invite.as.admin" : "invite.as.member")],
     [
-      t("sso.test.groups"),
+      t("groups"),
       account.groups.map((id) => groups.find((each) => each.id === id)?.name ?? id).join(", ") || "—",
     ],
   ]);
@@ -50,8 +51,8 @@ const accountFacts = (account, groups) =>
 export function testResult(code) {
   const body = el("div", { "aria-live": "polite" }, el("p", { text: t("sso.test.asking") }));
   load(body, async () => {
-    const groups = (await apiRequest("GET", "/api/v1/admin/groups")).body.items;
-    const report = (await apiRequest("POST", `${PATH}/test-result`, { body: { code }, slow: true })).body;
+    const groups = await readGroups();
+    const report = await api.post(`${PATH}/test-result`, { code }, { slow: true });
     const isGood = ["logs-in", "gets-account"].includes(report.outcome);
     fill(
       body,
@@ -68,14 +69,13 @@ export function testResult(code) {
       el(
         "div",
         { class: "row" },
-        button(t("sso.test.again"), () => beginTest({ id: report.provider }), ""),
+        button(t("sso.test.again"), () => beginTest({ id: report.provider })),
       ),
     );
   });
-  return el(
-    "section",
-    { class: "card admin-form admin-report" },
-    el("h2", { text: t("sso.test.title") }),
+  return section(
+    t("sso.test.title"),
+    "admin-form admin-report",
     el("p", { class: "note", text: t("sso.test.hint") }),
     body,
   );

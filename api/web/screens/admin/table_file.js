@@ -1,10 +1,11 @@
 // The file picker for imports, with a report of how the server parsed the file and controls to correct the parsing.
 
-import { el } from "../../lib/dom.js";
+import { ValidationError } from "../../lib/components.js";
+import { choice, el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { DATE_FIELDS, DATE_ORDERS, MAX_FILE_BYTES, MAX_MAPPED_COLUMNS } from "./facts.js";
-import { choice, field, folded, t, ValidationError } from "./forms.js";
+import { field, folded, t } from "./forms.js";
 
 const ACCEPTED = ".csv,.tsv,.txt,.xls,.xlsx,text/csv";
 const ENCODINGS = ["utf-8", "utf-16", "windows-1251", "windows-1252", "cp866", "koi8-r", "mac-cyrillic"];
@@ -90,7 +91,7 @@ export class TableFile {
       notes.length > 0 && lineList(notes, t("file.warnings")),
       reading && !done && this.corrections(reading, lines),
       preview.length > 0 &&
-        rows(preview, done ? t(found.left ? "file.leftOrSkipped" : "file.skipped") : t("file.preview")),
+        rows(preview, done ? t(found.left ? "file.leftOrSkipped" : "file.skipped") : t("preview")),
     );
   }
 
@@ -229,7 +230,9 @@ function rows(preview, title) {
   const names = [...new Set(preview.flatMap((each) => Object.keys({ ...each.values, ...each.before })))];
   const word = (name, text = "") => {
     if (name === "attributes")
-      return text.replace(/\w+/g, (each) => (knows(`admin.${each}`) ? t(each) : each));
+      return text.replace(/\w+/g, (each) =>
+        knows(`book.has.${each}`) ? translate(`book.has.${each}`) : each,
+      );
     if (name === "unit" && knows(`admin.choice.${text}`)) return t(`choice.${text}`);
     return FLAGS.includes(name) && text === "yes" ? t("yes") : text;
   };

@@ -1,9 +1,10 @@
 // Helpers that format a space's times, opening hours, limits and zones for the admin screens.
 
 import { WEEKDAYS } from "../../lib/facts.js";
+import { translate } from "../../lib/i18n.js";
 import { weekdayName } from "../../lib/pickers.js";
 import { fieldTexts } from "../../lib/spaces.js";
-import { dayName, localText, spanName, timeName } from "../../lib/time.js";
+import { DAY_MS, dayName, localText, spanName, timeName } from "../../lib/time.js";
 import { t } from "./forms.js";
 import { sentenceText, UNITS } from "./sentences.js";
 
@@ -27,7 +28,7 @@ export function instantOf(date, time, zone) {
   const shown = Date.parse(`${date}T${time}Z`);
   const shownAt = (at) => Date.parse(`${localText(at, zone).slice(0, 19)}Z`);
   const found = [-1, 1].map((days) => {
-    const at = shown + days * 86_400_000;
+    const at = shown + days * DAY_MS;
     return shown - (shownAt(at) - at);
   });
   return new Date(found.sort((a, b) => a - b).find((at) => shownAt(at) === shown) ?? found[1]).toISOString();
@@ -37,9 +38,7 @@ export function instantOf(date, time, zone) {
 export const weekday = (number, style = "long") => weekdayName(WEEKDAYS[number], style);
 
 export const hoursText = (hours) =>
-  hours?.opens ? `${timeName(hours.opens)}–${timeName(hours.closes)}` : t("closed");
-/** Return a policy as a request body, omitting the limits that are not set. */
-export const sent = (policy) => Object.fromEntries(Object.entries(policy).filter(([, value]) => value));
+  hours?.opens ? `${timeName(hours.opens)}–${timeName(hours.closes)}` : translate("book.state.closed");
 
 /**
  * Return a summary of a zone's rules: which groups may book it, and on what conditions. A zone without rules is open to
@@ -59,12 +58,10 @@ export const whoseText = (rules) =>
     : t("forEverybody");
 export const attributesText = (space, seat) =>
   [
-    ...(seat.capacity ? [t("roomFor", { count: seat.capacity })] : []),
-    ...seat.attributes.map((each) => t(each)),
+    ...(seat.capacity ? [translate("book.room-for", { count: seat.capacity })] : []),
+    ...seat.attributes.map((each) => translate(`book.has.${each}`)),
     ...fieldTexts(space, seat),
   ].join(", ");
-export const datesText = ({ first, last }) =>
-  first === last ? dayName(first) : `${dayName(first)} – ${dayName(last)}`;
 
 /**
  * Return the options for a space dropdown. A retired space is included only if its id is `askedFor`, and is labelled as

@@ -1,7 +1,7 @@
 // The dialogs that hand one account's bookings, fixed desks, passes and groups over to another account.
 
-import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
+import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
 import { check, field, form, t } from "./common.js";
@@ -19,12 +19,8 @@ export async function transfer(who) {
     value: who.duplicates?.[0] ?? "",
   });
   const onlyMeetings = el("input", { type: "checkbox", checked: Boolean(who.blocked_at) });
-  const send = async (query = "") =>
-    (
-      await apiRequest("POST", path + query, {
-        body: { to: to.value.trim(), meetings_only: onlyMeetings.checked },
-      })
-    ).body;
+  const send = (query = "") =>
+    api.post(path + query, { to: to.value.trim(), meetings_only: onlyMeetings.checked });
   const preview = await form({
     title: t("transfer.title"),
     content: [field(t("transfer.to"), to), check(t("transfer.meetingsOnly"), onlyMeetings)],
@@ -50,7 +46,6 @@ export async function transfer(who) {
       let left;
       do left = await send();
       while (left.bookings > 0);
-      return true;
     },
   });
   if (done) toast(t("saved"));

@@ -2,15 +2,17 @@
 // browser shows the same; an event only triggers a fetch. Changes made by other people count as unread and are
 // announced to screen readers. The user's own changes are only listed.
 
-import { apiRequest, Problem } from "../../lib/api.js";
+import { Problem } from "../../lib/api.js";
 import { menu } from "../../lib/dialog.js";
-import { byId, clear, el, icon } from "../../lib/dom.js";
+import { byId, el, fill, icon } from "../../lib/dom.js";
 import { followOwn, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { onUser, user } from "../../lib/session.js";
-import { placeName, spaceOf, spaces } from "../../lib/spaces.js";
+import { spaceName, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
+import { placeName } from "../mine/labels.js";
 
 const PATH = "/api/v1/me/inbox";
 const TYPES = [
@@ -65,8 +67,9 @@ function draw() {
   byId("bell").setAttribute("aria-label", translate("bell.label", { count }));
   byId("bell-count").textContent = String(count || "");
   byId("bell-empty").hidden = inbox.items.length > 0;
-  clear(byId("bell-list")).append(
-    ...inbox.items.map((item) =>
+  fill(
+    byId("bell-list"),
+    inbox.items.map((item) =>
       el(
         "li",
         {},
@@ -87,7 +90,7 @@ function linkOf({ type, data }) {
 
 /** Return a notification's text: the event, the affected booking and the reason, if any. */
 function textOf({ type, data, title, name, others }) {
-  const space = spaceOf(data.space_id)?.name ?? data.space_id;
+  const space = spaceName(data.space_id);
   const key = type === "meeting.declined" && name ? "bell.declinedBy" : `bell.told.${type}`;
   const what = translate(key, { count: data.waiting, space, who: name });
   if (type.endsWith("-waiting")) return what;
@@ -95,7 +98,7 @@ function textOf({ type, data, title, name, others }) {
   return [
     `${what}: ${title ? `${title}, ` : ""}${placeName(data)}.`,
     others && translate("bell.others", { count: others }),
-    hasReason && translate("bell.because", { reason: data.reason }),
+    hasReason && translate("history.because", { reason: data.reason }),
   ]
     .filter(Boolean)
     .join(" ");
@@ -128,7 +131,7 @@ async function fetchNewer() {
   const current = inbox;
   const { index } = current;
   if (!current.userId) return;
-  const { body } = await apiRequest("GET", `${PATH}?after=${index}`);
+  const body = await api.get(`${PATH}?after=${index}`);
   await spaces(body.items.map(({ data }) => data.space_id));
   if (inbox !== current || body.index < inbox.index) return;
   const newer = itemsOf(body.items).filter((item) => item.index > inbox.index);
@@ -153,7 +156,7 @@ function fetchSoon() {
 function markRead() {
   if (!unread().length) return;
   inbox.readIndex = inbox.index;
-  apiRequest("POST", `${PATH}/read`, { body: { index: inbox.index } }).catch(ignoreProblem);
+  api.post(`${PATH}/read`, { index: inbox.index }).catch(ignoreProblem);
   draw();
 }
 

@@ -1,13 +1,15 @@
 // The colleagues who have a desk on the displayed day and have made their bookings visible to the user: a row of
 // buttons to sit near one of them, and the "Who's in" list.
 
-import { apiRequest, Problem } from "../../lib/api.js";
-import { arrange, clear, el } from "../../lib/dom.js";
+import { Problem } from "../../lib/api.js";
+import { rowButton } from "../../lib/components.js";
+import { arrange, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf, spread } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
-import { busy, toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 import { face } from "./faces.js";
 
 const WAIT_MS = 4_000; // A change is fetched within this time in a small space. Events meanwhile cause no more fetches.
@@ -111,11 +113,7 @@ export class Company {
       this.draw(people);
     };
     const count = people.length - shown.length;
-    clear(this.more);
-    if (count)
-      this.more.append(
-        el("button", { type: "button", text: translate("mine.more", { count }), on: { click } }),
-      );
+    fill(this.more, count && button(translate("mine.more", { count }), click));
   }
 
   /** Render a button for each colleague who is still to come or is in, in the order of the list. */
@@ -127,22 +125,26 @@ export class Company {
     if (state === this.nearState) return;
     this.nearState = state;
     this.near.hidden = !coming.length;
-    this.near.replaceChildren(
+    fill(
+      this.near,
       el("span", { class: "quiet", "aria-hidden": "true", text: translate("book.sit-near") }),
-      ...coming.map((person) => this.button(person, true)),
+      coming.map((person) => this.button(person, true)),
     );
   }
 
   /** Build the button to sit near a colleague. A short button shows only the first name. */
   button(person, isShort = false) {
-    const click = () => busy(null, () => this.sitNear(person));
+    const click = () => this.sitNear(person);
     const name = nameOf(person);
-    return el(
-      "button",
-      { type: "button", title: name, on: { click } },
-      face(name),
-      isShort && el("span", { "aria-hidden": "true", text: name.split(" ")[0] }),
-      el("span", { class: isShort && "unseen", text: `${translate("book.sit-near")}: ${name}` }),
+    return button(
+      [
+        face(name),
+        isShort && el("span", { "aria-hidden": "true", text: name.split(" ")[0] }),
+        el("span", { class: isShort && "unseen", text: `${translate("book.sit-near")}: ${name}` }),
+      ],
+      click,
+      "",
+      { title: name },
     );
   }
 
@@ -154,14 +156,7 @@ export class Company {
 
   row(person) {
     const name = nameOf(person);
-    const button = (text, act) =>
-      el("button", {
-        type: "button",
-        class: "quiet",
-        text,
-        "aria-label": `${text}: ${name}`,
-        on: { click: () => busy(null, act) },
-      });
+
     const seat = labelOf(this.screen.space.id, person.seat_id);
     return el(
       "li",
@@ -173,8 +168,11 @@ export class Company {
         el("b", { text: name }),
         el("small", { class: "quiet", text: `${seat} · ${hoursName(person.starts_at, person.ends_at)}` }),
       ),
-      button(translate(person.followed ? "book.unfollow" : "book.follow"), () =>
-        this.toggleFollowing(person),
+      rowButton(
+        translate(person.followed ? "book.unfollow" : "book.follow"),
+        name,
+        () => this.toggleFollowing(person),
+        "quiet",
       ),
     );
   }
@@ -199,9 +197,7 @@ export class Company {
   /** Follow or unfollow a colleague. Followers are notified when the colleague books. */
   async toggleFollowing(person) {
     const rest = (await readFollowed()).filter((each) => each !== person.login);
-    await apiRequest("PUT", COLLEAGUES, {
-      body: { logins: person.followed ? rest : [...rest, person.login] },
-    });
+    await api.put(COLLEAGUES, { logins: person.followed ? rest : [...rest, person.login] });
     this.followed = null;
     toast(translate(person.followed ? "book.unfollowed" : "book.followed", { who: nameOf(person) }));
     this.read(0);
@@ -213,8 +209,7 @@ export class Company {
    */
   async readPeople(spaceId, date) {
     try {
-      const path = `/api/v1/spaces/${encodeURIComponent(spaceId)}/people?date=${date}`;
-      const { items } = (await apiRequest("GET", path)).body;
+      const { items } = await api.get(spacePath(spaceId, "people"), { date });
       if (items.length) this.followed ??= await readFollowed();
       return items.map((each) => ({ ...each, followed: this.followed?.includes(each.login) }));
     } catch (problem) {
@@ -224,5 +219,4 @@ export class Company {
   }
 }
 
-const readFollowed = async () =>
-  (await apiRequest("GET", COLLEAGUES)).body.colleagues.map((each) => each.login);
+const readFollowed = async () => (await api.get(COLLEAGUES)).colleagues.map((each) => each.login);

@@ -6,7 +6,17 @@
 
 import { apiRequest } from "../../lib/api.js";
 import { STRIP_DAYS, weekdayOf } from "../../lib/date_picker.js";
-import { dateOf, daysAfter, isDate, localText, offsetOf, timeName, today } from "../../lib/time.js";
+import {
+  dateOf,
+  daysAfter,
+  isDate,
+  localText,
+  offsetOf,
+  overlaps,
+  timeName,
+  today,
+  weekdayId,
+} from "../../lib/time.js";
 
 // Limits that are checked for every slot of a booking. All other limits are checked only for its first slot.
 const PER_SLOT = ["seated-elsewhere", "seated-in-another-space", "too-close", "barred"];
@@ -26,7 +36,7 @@ export class Day {
    * Build the model from the availability response `answer`, which reflects log index `index`. Slots that fall
    * on a later date have its weekday in their names.
    */
-  constructor(space, answer, index) {
+  constructor(space, answer, index = 0) {
     this.space = space;
     this.date = answer.date;
     this.index = index;
@@ -66,9 +76,7 @@ export class Day {
    */
   openRunningSlot({ slot: column, free }, own) {
     const [slot, isFree] = [this.slots[column], new Set(free)];
-    const mine = own.filter(
-      (each) => Date.parse(each.starts_at) < slot.to && Date.parse(each.ends_at) > slot.from,
-    );
+    const mine = own.filter((each) => overlaps(each, slot));
     for (const [row, { seat, states }] of this.rows.entries()) {
       if (isFree.has(seat.id)) states[column] = "free";
       else if (mine.some((each) => each.seat_id === seat.id)) states[column] = "mine";
@@ -274,14 +282,12 @@ export class Day {
   }
 
   isOut(row, slot) {
-    return this.rows[row].seat.outages.some(
-      (out) => Date.parse(out.starts_at) < slot.to && Date.parse(out.ends_at) > slot.from,
-    );
+    return this.rows[row].seat.outages.some((out) => overlaps(out, slot));
   }
 }
 
 /** Return whether a space stays open through midnight at the end of this date. */
-const opensThrough = (space, date) =>
+export const opensThrough = (space, date) =>
   hoursOn(space, date)?.closes === "24:00" && hoursOn(space, daysAfter(date, 1))?.opens === "00:00";
 
 /** Append the next day's slots that begin before `until` (a local date and time) to an availability response. */
@@ -366,11 +372,9 @@ export function placesOf({ type, data }, userId) {
   }
 }
 
-const WEEK = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
-
 /** Return a space's opening hours on a local date, as {opens, closes}, or null if the space is closed. */
 export function hoursOn(space, date) {
   const special = space.special_days.find(({ first, last }) => first <= date && date <= last);
   if (special) return special.opens ? special : null;
-  return space.hours[WEEK[new Date(`${date}T00:00Z`).getUTCDay()]] || null;
+  return space.hours[weekdayId(date)] || null;
 }

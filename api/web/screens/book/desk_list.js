@@ -1,7 +1,7 @@
 // The desks as a list of buttons that show their state at the selected hours. The list is the phone view and the
 // accessible alternative to the floor plan.
 
-import { arrange, el } from "../../lib/dom.js";
+import { arrange, clear, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { hoursName } from "../../lib/time.js";
 import { featuresOf } from "./labels.js";
@@ -33,7 +33,7 @@ export class DeskList {
     this.day = day;
     this.tiles = new Map();
     this.shown = [];
-    this.node.replaceChildren();
+    clear(this.node);
   }
 
   /**

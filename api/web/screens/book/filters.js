@@ -1,10 +1,11 @@
 // The desk filters: by name, zone, attributes and the space's custom fields.
 
-import { clear, el, icon } from "../../lib/dom.js";
+import { choice, el, fill, icon } from "../../lib/dom.js";
 import { ATTRIBUTES } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { late } from "../../lib/others.js";
 import { conditionText, fieldsOf, fits } from "../../lib/spaces.js";
+import { button } from "../../lib/ui.js";
 
 const SEARCH_FROM = 20; // The search field is shown only if there are more desks than this.
 
@@ -26,12 +27,10 @@ export class Filters {
       this.drawButton();
     };
     this.count = el("b");
-    this.button = el(
-      "button",
-      { type: "button", class: "book-fold", on: { click } },
-      icon("filter"),
-      el("span", { text: translate("book.filters") }),
-      this.count,
+    this.button = button(
+      [icon("filter"), el("span", { text: translate("book.filters") }), this.count],
+      click,
+      "book-fold",
     );
     this.search = el("input", {
       type: "search",
@@ -90,11 +89,7 @@ export class Filters {
 
   /** Return the required attributes and custom field conditions as text, or "" if there are none. */
   describe(space) {
-    const { attributes, fields } = this.having();
-    return [
-      ...attributes.map((each) => translate(`book.has.${each}`)),
-      ...fields.map((each) => conditionText(space, each)),
-    ].join(", ");
+    return havingText(space, this.having());
   }
 
   /** Render the filter controls that apply to this space's seats. */
@@ -111,8 +106,9 @@ export class Filters {
     const lists = asked.filter((each) => each.length > 1);
     const known = [...offered, ...lists.flat()].map(([value]) => value);
     this.wanted = new Set([...this.wanted].filter((each) => known.includes(each)));
-    clear(this.node).append(
-      ...offered.map(([value, text]) =>
+    fill(
+      this.node,
+      offered.map(([value, text]) =>
         el(
           "label",
           { class: "book-chip" },
@@ -120,12 +116,11 @@ export class Filters {
           text,
         ),
       ),
-      ...lists.map(([[, name], ...options]) =>
-        el(
-          "select",
+      lists.map(([[, name], ...options]) =>
+        choice(
+          [["", translate("book.has-any", { name })], ...options],
+          options.find(([value]) => this.wanted.has(value))?.[0],
           { "aria-label": name },
-          el("option", { value: "", text: translate("book.has-any", { name }) }),
-          ...options.map(([value, text]) => el("option", { value, text, selected: this.wanted.has(value) })),
         ),
       ),
     );
@@ -152,3 +147,10 @@ function conditionsOf(space) {
     return [[["", name], ...values.map((value) => pair(`${id}${kind === "number" ? ">=" : "="}${value}`))]];
   });
 }
+
+/** Return required attributes and custom field conditions as text. */
+export const havingText = (space, { attributes, fields }) =>
+  [
+    ...attributes.map((each) => translate(`book.has.${each}`)),
+    ...(fields ?? []).map((each) => conditionText(space, each)),
+  ].join(", ");

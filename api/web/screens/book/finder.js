@@ -1,8 +1,9 @@
 // Automatic desk selection: the "Find me a desk" and "Sit near" buttons.
 
 import { translate } from "../../lib/i18n.js";
-import { user } from "../../lib/session.js";
-import { policyOf, spaces } from "../../lib/spaces.js";
+import { policyOf } from "../../lib/policies.js";
+import { isAdmin, user } from "../../lib/session.js";
+import { spaces } from "../../lib/spaces.js";
 import * as requests from "./requests.js";
 
 const MAX_OFFERS = 3; // Maximum number of alternative times to offer, and also of alternative spaces.
@@ -24,7 +25,7 @@ export class Finder {
     const { rowOf, rows, space } = this.screen.day;
     const zone = rows[rowOf.get(seatId)]?.seat.zone;
     return (
-      user()?.role !== "admin" &&
+      !isAdmin() &&
       space.zone_rules.some((rule) => rule.passes_required && rule.zone === zone) &&
       !policyOf(space, user())?.passes_required
     );

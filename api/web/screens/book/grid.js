@@ -4,7 +4,7 @@
 // grid element. Focus uses a roving tabindex (WAI-ARIA Authoring Practices, "grid"): one cell is in the Tab order,
 // arrow keys move the focus, and Shift+arrow extends the selection.
 
-import { el } from "../../lib/dom.js";
+import { clear, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { user } from "../../lib/session.js";
 import { shortTime } from "../../lib/time.js";
@@ -95,11 +95,12 @@ export class Grid {
         }),
       ),
     );
-    this.table.replaceChildren();
+    clear(this.table);
     const states = ["free", "chosen", "mine", "taken", "closed"];
     if (day.space.zone_rules.length) states.push("reserved");
     if (user()) states.push("blocked");
-    this.legend.replaceChildren(
+    fill(
+      this.legend,
       el(
         "ul",
         { "aria-hidden": "true" },
@@ -133,7 +134,11 @@ export class Grid {
   show(rows) {
     if (String(rows) === String(this.shown)) return;
     this.shown = rows;
-    this.table.replaceChildren(this.head, ...rows.map((row) => this.rows.get(row) ?? this.build(row)));
+    fill(
+      this.table,
+      this.head,
+      rows.map((row) => this.rows.get(row) ?? this.build(row)),
+    );
     if (rows.length && !rows.includes(this.current[0])) this.rove(rows[0], this.current[1]);
   }
 

@@ -16,14 +16,14 @@
 
 import { onConnection, Problem, pending } from "../../lib/api.js";
 import { pause } from "../../lib/clock.js";
-import { clear, el, nextTask } from "../../lib/dom.js";
+import { clear, el, fill, nextTask } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { late, others } from "../../lib/others.js";
 import { note } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
-import { busy, empty, problemText } from "../../lib/ui.js";
+import { busy, button, empty, problemText } from "../../lib/ui.js";
 import { chosenDate, firstOpen } from "./day.js";
 import { DayFeed } from "./feed.js";
 import { Filters } from "./filters.js";
@@ -71,12 +71,7 @@ class Screen {
       "div",
       { class: "book-tools", hidden: true },
       this.timePicker.node,
-      el("button", {
-        type: "button",
-        class: "main book-find",
-        text: translate("book.any"),
-        on: { click: find },
-      }),
+      button(translate("book.any"), find, "main book-find"),
       this.filters.button,
       this.timePicker.parts,
       this.filters.search,
@@ -90,10 +85,7 @@ class Screen {
     const chosen = (parameters.space || localStorage.getItem(SPACE))?.toLowerCase();
     this.spaces = await this.readSpaces(chosen || document.documentElement.dataset.space);
     if (!this.spaces.length) {
-      clear(this.container).append(
-        el("h1", { text: translate("book.title") }),
-        empty(translate("book.no-spaces")),
-      );
+      fill(this.container, el("h1", { text: translate("book.title") }), empty(translate("book.no-spaces")));
       return () => {};
     }
     const member = user() && (await memberParts());
@@ -113,7 +105,7 @@ class Screen {
     if (!this.container.isConnected) return stop; // The user has navigated to another screen in the meantime.
     this.date = chosenDate(this.space, parameters.date ?? dateOf(before?.place.starts_at ?? ""));
     this.isDateChosen = this.date === parameters.date || Boolean(before?.sent);
-    clear(this.container).append(el("h1", { class: "unseen", text: translate("book.title") }));
+    fill(this.container, el("h1", { class: "unseen", text: translate("book.title") }));
     if (member?.showWeekAlone(this)) return stop;
     this.mount();
     member?.showWeekBeside(this);
@@ -158,7 +150,7 @@ class Screen {
         return await spaces([spaceId]);
       } catch (problem) {
         if (!(problem instanceof Problem)) throw problem;
-        clear(this.container).append(empty(problemText(problem)));
+        fill(this.container, empty(problemText(problem)));
         await pause(RETRY_MS);
         clear(this.container);
       }

@@ -2,11 +2,8 @@
 // zone for display.
 
 import { translate } from "../../lib/i18n.js";
-import { fieldTexts, labelOf, spaceOf } from "../../lib/spaces.js";
-import { dateOf, dayName, hoursName, localText, spanName } from "../../lib/time.js";
-
-export const local = (instant, space) =>
-  instant.endsWith("Z") ? localText(Date.parse(instant), space.timezone) : instant;
+import { fieldTexts, inZone, labelOf, spaceName } from "../../lib/spaces.js";
+import { dateOf, dayName, hoursName, spanName } from "../../lib/time.js";
 
 /**
  * Return a label such as "A3 · 10:00–12:00 (Moscow, UTC+3)". The day is included if it differs from `date`, and `short`
@@ -17,8 +14,8 @@ export function placeOf(space, date, place, short = false) {
     ? labelOf(place.space_id || space.id, place.seat_id)
     : translate("book.any-seat");
   const isHere = !place.space_id || place.space_id === space.id;
-  const name = isHere ? seat : `${seat}, ${spaceOf(place.space_id)?.name || place.space_id}`;
-  const [from, to] = [place.starts_at, place.ends_at].map((each) => local(each, space));
+  const name = isHere ? seat : `${seat}, ${spaceName(place.space_id)}`;
+  const [from, to] = [place.starts_at, place.ends_at].map((each) => inZone(each, space.timezone));
   const span = short ? hoursName(from, to) : spanName(from, to, space.timezone);
   const other = dateOf(from) === date ? "" : `${dayName(from, "weekday")} · `;
   return `${name} · ${other}${span}`;

@@ -1,6 +1,7 @@
 // The booking screen's features for logged-in users. They load lazily with others.js, which keeps the first visit's
 // download small.
 
+import { spaceChoice } from "../../lib/components.js";
 import { el, icon } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -42,16 +43,12 @@ function onWidth(screen, listener) {
 function showWeekAlone(screen) {
   const { container, spaces, week } = screen;
   if (WIDE.matches || screen.isDateChosen || !week.data?.has_booked) return false;
-  const change = ({ target }) => {
-    localStorage.setItem(SPACE, target.value);
+  const change = ({ id }) => {
+    localStorage.setItem(SPACE, id);
     history.replaceState(null, "", hash("book"));
-    week.show(target.value);
+    week.show(id);
   };
-  const options = spaces.map(({ id, name }) =>
-    el("option", { value: id, text: name, selected: id === week.spaceId }),
-  );
-  if (spaces.length > 1)
-    week.choices.prepend(el("select", { "aria-label": translate("book.space"), on: { change } }, options));
+  if (spaces.length > 1) week.choices.prepend(spaceChoice(spaces, week.spaceId, change));
   container.append(week.node);
   onWidth(screen, () => go("book", { space: week.spaceId, date: screen.date }));
   return true;

@@ -1,5 +1,7 @@
 // Checks for the seats and slots to which a booking can be moved.
 
+import { overlaps } from "../../lib/time.js";
+
 /** Limits that do not depend on the user's other bookings, and therefore also apply to the slots that a move adds. */
 export const TIME_LIMITS = ["too-late-to-book", "beyond-horizon", "barred"];
 
@@ -20,14 +22,12 @@ export function suits(space, booking, seat) {
  */
 export function statesFor(space, booking, slots, { id, slots: states, gaps }) {
   if (id !== booking.seat_id || !gaps?.length) return states;
-  const isNear = (one, other, ms) =>
-    Date.parse(one.starts_at) < Date.parse(other.ends_at) + ms &&
-    Date.parse(other.starts_at) < Date.parse(one.ends_at) + ms;
+
   const gapMs = space.room_gap_minutes * 60_000;
   const others = slots.filter(
-    (slot, at) => ["taken", "mine"].includes(states[at]) && !gaps.includes(at) && !isNear(slot, booking, 0),
+    (slot, at) => ["taken", "mine"].includes(states[at]) && !gaps.includes(at) && !overlaps(slot, booking),
   );
   const isOwnGap = (slot) =>
-    isNear(slot, booking, gapMs) && !others.some((each) => isNear(slot, each, gapMs));
+    overlaps(slot, booking, gapMs) && !others.some((each) => overlaps(slot, each, gapMs));
   return states.map((state, at) => (gaps.includes(at) && isOwnGap(slots[at]) ? "free" : state));
 }

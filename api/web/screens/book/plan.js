@@ -4,7 +4,7 @@
 // The plan is visual and needs a pointer, so it is hidden from assistive technology. The desk list offers the same
 // functions to keyboard and screen reader users.
 
-import { el, findAll, svg } from "../../lib/dom.js";
+import { el, fill, findAll, svg } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { late } from "../../lib/others.js";
 import { drawDesk, hasChair } from "../../lib/plan/desk.js";
@@ -12,6 +12,7 @@ import { boundsOf, boxesOf, isPlaced, pictureBox, usualSide, withMargin } from "
 import { Viewport } from "../../lib/plan/viewport.js";
 import { translated } from "../../lib/sample_texts.js";
 import { floorsOf, pictureOf } from "../../lib/spaces.js";
+import { button } from "../../lib/ui.js";
 import { Overview, outlineOf } from "./plan_overview.js";
 
 const MAX_DETAILED = 200; // A floor with more desks is drawn as an overview, with labels only in the zoomed-in area.
@@ -82,15 +83,10 @@ export class Plan {
     this.layout = layout;
     const floors = floorsOf(this.placed.map(({ seat }) => seat));
     this.floors.hidden = floors.length < 2;
-    this.floors.replaceChildren(
-      ...floors.map((floor) =>
-        el("button", {
-          type: "button",
-          class: "quiet",
-          text: floor || translate("book.main-floor"),
-          data: { floor },
-          on: { click: () => this.show(floor) },
-        }),
+    fill(
+      this.floors,
+      floors.map((floor) =>
+        button(floor || translate("book.main-floor"), () => this.show(floor), "quiet", { data: { floor } }),
       ),
     );
     this.show(floors.includes(this.floor) ? this.floor : (floors[0] ?? ""));
@@ -143,8 +139,9 @@ export class Plan {
           .join(""),
       }),
     );
-    this.zones.replaceChildren(
-      ...names.map((name, number) => el("li", {}, el("i", { data: { zone: number % ZONE_COLOURS } }), name)),
+    fill(
+      this.zones,
+      names.map((name, number) => el("li", {}, el("i", { data: { zone: number % ZONE_COLOURS } }), name)),
     );
     const turned = boxes.some((box) => box.turn);
     this.seats = new Map(
@@ -158,8 +155,11 @@ export class Plan {
       }),
     );
     this.overview = here.length > MAX_DETAILED ? new Overview(boxes) : null;
-    this.desks.replaceChildren(...[...this.seats.values()].flatMap(({ desk }) => desk?.group ?? []));
-    this.view.drawing.replaceChildren(...areas, this.overview?.node ?? "", this.desks);
+    fill(
+      this.desks,
+      [...this.seats.values()].flatMap(({ desk }) => desk?.group ?? []),
+    );
+    fill(this.view.drawing, areas, this.overview?.node ?? "", this.desks);
     if (!here.length) return 0;
     if (picture) this.view.drawing.prepend(svg("image", { href: picture.address, ...pictureBox(picture) }));
     const bounds = boundsOf(picture ? [...cells, pictureBox(picture)] : cells);

@@ -1,11 +1,11 @@
 // The user's booking preferences: favourite desks, and the people for whom the user may book. Each adds a control to
 // the action bar.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { choice } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
-import { busy } from "../../lib/ui.js";
+import { button } from "../../lib/ui.js";
 
 const FAVOURITES = "/api/v1/me/favourites";
 
@@ -13,11 +13,8 @@ const isSameSeat = (one, other) => one.space_id === other.space_id && one.seat_i
 
 export class Preferences {
   static async read() {
-    const [favourites, deputies] = await Promise.all([
-      apiRequest("GET", FAVOURITES),
-      apiRequest("GET", "/api/v1/me/deputies"),
-    ]);
-    return new Preferences(favourites.body.items, deputies.body.represents);
+    const [favourites, deputies] = await Promise.all([api.get(FAVOURITES), api.get("/api/v1/me/deputies")]);
+    return new Preferences(favourites.items, deputies.represents);
   }
 
   constructor(favourites, represents) {
@@ -28,14 +25,10 @@ export class Preferences {
   /** Build the dropdown of people for whom the user may book, or return null if there are none. */
   forWhom(chosen) {
     if (!this.represents.length) return null;
-    return el(
-      "select",
-      { "aria-label": translate("book.for") },
-      el("option", { value: "", text: translate("book.for-me") }),
-      this.represents.map(({ id }) =>
-        el("option", { value: id, selected: id === chosen, text: this.forOther(id) }),
-      ),
-    );
+    const others = this.represents.map(({ id }) => [id, this.forOther(id)]);
+    return choice([["", translate("book.for-me")], ...others], chosen, {
+      "aria-label": translate("book.for"),
+    });
   }
 
   /** Return a label such as "For Ada" if the user represents this person, otherwise undefined. */
@@ -48,8 +41,8 @@ export class Preferences {
   star(place) {
     const isFavourite = () => this.favourites.some((each) => isSameSeat(each, place));
     const draw = () => {
-      button.setAttribute("aria-pressed", String(isFavourite()));
-      button.textContent = isFavourite() ? "★" : "☆";
+      star.setAttribute("aria-pressed", String(isFavourite()));
+      star.textContent = isFavourite() ? "★" : "☆";
     };
     const toggle = async () => {
       const rest = this.favourites.filter((each) => !isSameSeat(each, place));
@@ -57,18 +50,15 @@ export class Preferences {
         space_id,
         seat_id,
       }));
-      await apiRequest("PUT", FAVOURITES, { body: { seats } });
+      await api.put(FAVOURITES, { seats });
       this.favourites = seats;
       draw();
     };
-    const button = el("button", {
-      type: "button",
-      class: "quiet only book-star",
+    const star = button("", toggle, "quiet only book-star", {
       "aria-label": translate("book.favourite"),
       title: translate("book.favourite"),
-      on: { click: () => busy(null, toggle) },
     });
     draw();
-    return button;
+    return star;
   }
 }

@@ -4,21 +4,19 @@
 // A second click, a page reload or a retry after a node crash sends the same key. The outcome of an unanswered request
 // is never guessed; the request is sent again.
 
-import { apiRequest, Problem, pending } from "../../lib/api.js";
+import { Problem, pending } from "../../lib/api.js";
 import { pause } from "../../lib/clock.js";
+import { MAX_PAGE } from "../../lib/facts.js";
+import { api, bookingPath, filled } from "../../lib/requests.js";
 import { isLive } from "../../lib/spaces.js";
+import { clock, dateOf } from "../../lib/time.js";
 
 // Delays between attempts to send an unanswered request. Each attempt also retries internally.
 const PAUSES_MS = [500, 1_000, 2_000, 4_000, 5_000, 5_000];
 const choice = pending("book");
 
-export const wish = ({ space_id, seat_id, starts_at, slots }, whom) => ({
-  space_id,
-  ...(seat_id ? { seat_id } : {}),
-  starts_at,
-  slots,
-  ...(whom ? { user_id: whom } : {}),
-});
+export const wish = ({ space_id, seat_id, starts_at, slots }, whom) =>
+  filled({ space_id, seat_id, starts_at, slots, user_id: whom });
 
 /**
  * Prepare the request that the confirm button will send: a single booking, a series (`repeat` is its rule) or a move (`moving`).
@@ -30,7 +28,7 @@ export function choose(place, { repeat = "", moving = null, whom = "", exception
   const before = choice.waiting();
   if (!place) choice.clear();
   else if (moving)
-    choice.prepare("POST", `/api/v1/bookings/${encodeURIComponent(moving.id)}/move`, {
+    choice.prepare("POST", bookingPath(moving.id, "move"), {
       seat_id: place.seat_id,
       starts_at: place.starts_at,
       slots: place.slots,
@@ -92,18 +90,15 @@ export const only = (having) =>
  * contain a `space_id` and a username to sit `near`.
  */
 export async function best({ starts_at: from, slots, here }, having, scope) {
-  const asked = new URLSearchParams({
-    ...only(scope),
-    ...(here && scope.space_id ? { here: "true" } : {}),
-    date: from.slice(0, 10),
-    time: from.slice(11, 16),
-    slots: String(slots),
+  const { items } = await api.get("/api/v1/suggestions", {
+    ...scope,
+    here: here && Boolean(scope.space_id),
+    date: dateOf(from),
+    time: clock(from),
+    slots,
     ...only(having), // URLSearchParams joins arrays with commas.
   });
-  return (await apiRequest("GET", `/api/v1/suggestions?${asked}`)).body.items.map((each) => ({
-    ...each,
-    slots,
-  }));
+  return items.map((each) => ({ ...each, slots }));
 }
 
 /**
@@ -111,13 +106,12 @@ export async function best({ starts_at: from, slots, here }, having, scope) {
  * waiting}: the live bookings and the entries not yet promoted.
  */
 export async function mine(spaceId, from, to) {
-  const asked = new URLSearchParams({ space_id: spaceId, from, to, limit: "200", role: "owner" });
   const [bookings, lines] = await Promise.all([
-    apiRequest("GET", `/api/v1/bookings?${asked}`),
-    apiRequest("GET", "/api/v1/waitlist"),
+    api.get("/api/v1/bookings", { space_id: spaceId, from, to, limit: MAX_PAGE, role: "owner" }),
+    api.get("/api/v1/waitlist"),
   ]);
   return {
-    bookings: bookings.body.items.filter(isLive),
-    waiting: lines.body.items.filter((each) => each.space_id === spaceId && each.status !== "promoted"),
+    bookings: bookings.items.filter(isLive),
+    waiting: lines.items.filter((each) => each.space_id === spaceId && each.status !== "promoted"),
   };
 }

@@ -1,15 +1,18 @@
 // Shows the result of a booking request in the action bar: a confirmation, the dates of a series, or an error.
 
 import { Problem } from "../../lib/api.js";
+import { linkButton } from "../../lib/components.js";
 import { el, icon } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { policyOf } from "../../lib/policies.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
-import { labelOf, policyOf, spaceOf } from "../../lib/spaces.js";
+import { labelOf, spaceName, spaceOf } from "../../lib/spaces.js";
 import { timeName } from "../../lib/time.js";
 import { busy, problemText, refusalText, toast } from "../../lib/ui.js";
+import { undoSeries } from "../mine/actions.js";
 import { roomOf } from "../rooms/attendees.js";
-import { actionsOf, cancel, forOther, moveBack, post } from "./own_booking.js";
+import { actionsOf, cancel, forOther, moveBack } from "./own_booking.js";
 
 /** Show a successful response. `answer` is the booking or series; after a move, `moved` is the booking's previous state. */
 export function showResponse(screen, answer, moved, isHere) {
@@ -17,19 +20,19 @@ export function showResponse(screen, answer, moved, isHere) {
   selection.release();
   if (answer.items) {
     for (const { booking } of answer.items) if (booking) feed.add(booking);
-    showSeries(screen.bar, answer.items, () => busy(null, () => cancelSeries(screen, answer.id)));
+    showSeries(screen.bar, answer.items, () => cancelSeries(screen, answer.id));
     return;
   }
   if (moved) feed.put(moved, "free");
   feed.add(answer);
-  const undo = () => busy(null, () => (moved ? moveBack(screen, answer, moved) : cancel(screen, answer)));
+  const undo = () => (moved ? moveBack(screen, answer, moved) : cancel(screen, answer));
   const key = answer.status === "requested" ? "book.asked" : moved ? "book.moved" : "book.done";
   showConfirmation(screen.bar, key, answer, isHere, undo);
 }
 
 function showConfirmation(bar, key, booking, isHere, undo) {
   const text = translate(key, { what: bar.what(booking) });
-  const space = spaceOf(booking.space_id)?.name ?? booking.space_id;
+  const space = spaceName(booking.space_id);
   const where = [forOther(bar.screen, booking), bar.when(booking), space].filter(Boolean).join(" · ");
   const isRequest = booking.status === "requested";
   const deadline =
@@ -44,8 +47,8 @@ function showConfirmation(bar, key, booking, isHere, undo) {
     el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
     bar.title(text, where),
     actionsOf(bar.screen, booking, "⋯"),
-    mayCancel(booking) && bar.button("book.undo", undo),
-    el("a", { class: "button", href: hash("mine"), text: translate("mine.title") }),
+    mayCancel(booking) && bar.button("ui.undo", undo),
+    linkButton(translate("mine.title"), hash("mine")),
     bar.button("book.finish", bar.dismiss, "main"),
     next && el("p", { class: deadline && !isRequest ? "book-note warn" : "book-note", text: next }),
   );
@@ -83,7 +86,7 @@ function showSeries(bar, items, undo) {
     bar.title(text),
     el("ul", { class: "book-series" }, lines),
     undo && bar.button("book.undo-series", undo),
-    bar.button("book.close", bar.dismiss, "main"),
+    bar.button("ui.close", bar.dismiss, "main"),
   );
   bar.showMessage(text);
   bar.read();
@@ -99,10 +102,8 @@ function violationText(item) {
 }
 
 async function cancelSeries({ feed, selection }, id) {
-  const { cancelled } = await post("series", id, "cancel");
-  for (const booking of cancelled) feed.remove(booking);
+  for (const booking of await undoSeries(id)) feed.remove(booking);
   selection.dismiss();
-  toast(translate("book.series-undone", { count: cancelled.length }));
 }
 
 export async function showRefusal({ bar, feed, selection }, place, problem) {

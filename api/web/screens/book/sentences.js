@@ -2,13 +2,13 @@
 
 import { dayInWords } from "../../lib/date_picker.js";
 import { translate } from "../../lib/i18n.js";
+import { inZone } from "../../lib/spaces.js";
 import { dateOf, durationName } from "../../lib/time.js";
 import { refusalText } from "../../lib/ui.js";
-import { local } from "./labels.js";
 
 /** Return a booking's day and duration as text, such as "Tuesday, 24 November · 2 h". */
 export function whenOf(space, { starts_at: from, ends_at: to }, dayOnly = false) {
-  const day = dayInWords(dateOf(local(from, space)));
+  const day = dayInWords(dateOf(inZone(from, space.timezone)));
   if (dayOnly) return day;
   return `${day} · ${durationName(Math.round((Date.parse(to) - Date.parse(from)) / 60_000))}`;
 }

@@ -1,7 +1,7 @@
 // The booking screen's space dropdown and date picker.
 
 import { DatePicker, dayInWords, monthOf, weekdayOf } from "../../lib/date_picker.js";
-import { el, inSteps } from "../../lib/dom.js";
+import { el, inSteps, setOptions } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { browserTimeFormat, daysAfter, foreignZone, localText, today } from "../../lib/time.js";
 import { hoursOn } from "./day.js";
@@ -57,8 +57,10 @@ export class SpaceAndDate {
     if (spaces === this.listed && state === this.state) return;
     this.listed = spaces;
     this.state = state;
-    this.spaces.replaceChildren(
-      ...spaces.map(({ id, name }) => el("option", { value: id, text: name, selected: id === space.id })),
+    setOptions(
+      this.spaces,
+      spaces.map(({ id, name }) => [id, name]),
+      space.id,
     );
     this.spaces.disabled = spaces.length < 2;
     const first = today(space.timezone);

@@ -4,13 +4,13 @@
 //
 // Only visible desks are built, one page at a time, and updates touch only the elements that changed.
 
-import { clear, el, find, findAll, icon, inSteps, nextTask } from "../../lib/dom.js";
+import { el, fill, find, findAll, icon, inSteps, nextTask } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { late, others } from "../../lib/others.js";
 import { measure } from "../../lib/plan/desk.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
 import { daysAfter } from "../../lib/time.js";
-import { busy, empty } from "../../lib/ui.js";
+import { busy, button, empty } from "../../lib/ui.js";
 import { covers } from "./day.js";
 import { DeskList } from "./desk_list.js";
 import { Plan } from "./plan.js";
@@ -59,7 +59,7 @@ export class Stage {
     this.notice = el("p", { class: "book-notice", role: "status" });
     this.nothing = el("div", { hidden: true });
     this.map = el("div", { class: "book-map" }, this.plan.node);
-    this.more = el("button", { type: "button", class: "book-more", on: { click: () => this.showMore() } });
+    this.more = button("", () => this.showMore(), "book-more");
     this.desks = el("div", { class: "book-desks" });
     this.node = el("div", { class: "book-stage", hidden: true }, this.map, this.desks);
   }
@@ -155,7 +155,7 @@ export class Stage {
     this.view = (wantsGrid && this.grid) || this.list;
     this.view.render(day);
     if (this.desks.firstChild !== this.view.node)
-      this.desks.replaceChildren(this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
+      fill(this.desks, this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
     Object.assign(this.node.dataset, { layout, day: `${day.space.id} ${day.date}` });
     this.drawTabs(hasPlan, layout);
     this.pages = 1;
@@ -169,7 +169,7 @@ export class Stage {
       await this.fetchView(this.screen.space);
       this.render();
     };
-    return el("button", { type: "button", data: { layout }, on: { click } }, icon(drawing), text);
+    return button([icon(drawing), text], click, "", { data: { layout } });
   }
 
   drawTabs(hasPlan, layout) {
@@ -187,7 +187,7 @@ export class Stage {
     this.matching = day.rows.flatMap(({ seat }, row) => (wants(seat) ? [row] : []));
     this.node.hidden = !hours || !this.matching.length;
     this.nothing.hidden = !this.node.hidden;
-    if (this.node.hidden) clear(this.nothing).append(this.whyNothing());
+    if (this.node.hidden) fill(this.nothing, this.whyNothing());
     if (!hours) {
       setText(this.notice, "");
       return;
@@ -207,7 +207,7 @@ export class Stage {
 
   whyNothing() {
     const { day, filters, selection } = this.screen;
-    const button = (text, click) => el("button", { type: "button", text, on: { click } });
+
     const showAll = () => {
       filters.search.value = "";
       filters.wanted.clear();

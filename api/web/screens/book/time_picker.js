@@ -1,8 +1,9 @@
 // The time picker: native dropdowns for the start and end, and a button for each named part of the day.
 
-import { el } from "../../lib/dom.js";
+import { el, fill, setOptions } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { endName } from "../../lib/time.js";
+import { button } from "../../lib/ui.js";
 
 export class TimePicker {
   /** @type {any} */
@@ -29,26 +30,23 @@ export class TimePicker {
     const before = this.drawn;
     if (before.day === day && before.first === first && before.last === last) return;
     this.drawn = { day, first, last, parts: before.day === day ? before.parts : partsOf(day, longest) };
-    const option = (value, text) => el("option", { value, text });
+
     const ahead = [...day.slots.keys()].slice(day.ahead);
     if (before.day !== day) {
-      this.from.replaceChildren(
-        ...ahead.map((at) => option(at, at === day.running ? translate("book.now") : day.slots[at].name)),
+      setOptions(
+        this.from,
+        ahead.map((at) => [at, at === day.running ? translate("book.now") : day.slots[at].name]),
       );
-      this.parts.replaceChildren(
-        ...this.drawn.parts.map((part) =>
-          el("button", {
-            type: "button",
-            text: part.name,
-            on: { click: () => this.set(part.first, part.last) },
-          }),
-        ),
+      fill(
+        this.parts,
+        this.drawn.parts.map((part) => button(part.name, () => this.set(part.first, part.last))),
       );
     }
-    this.to.replaceChildren(
-      ...ahead
+    setOptions(
+      this.to,
+      ahead
         .filter((at) => at >= first && at <= Math.max(last, first + longest - 1))
-        .map((at) => option(at, slotEnd(day, at))),
+        .map((at) => [at, slotEnd(day, at)]),
     );
     this.from.value = first;
     this.to.value = last;

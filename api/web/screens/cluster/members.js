@@ -1,11 +1,12 @@
 // A card for each cluster member, with its role, replication lag and load, and with actions for administrators.
 
-import { apiRequest } from "../../lib/api.js";
+import { rowButton } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { clear, el } from "../../lib/dom.js";
+import { el, fill } from "../../lib/dom.js";
 import { language, translate } from "../../lib/i18n.js";
-import { user } from "../../lib/session.js";
-import { busy, toast } from "../../lib/ui.js";
+import { api } from "../../lib/requests.js";
+import { isAdmin } from "../../lib/session.js";
+import { toast } from "../../lib/ui.js";
 import { sparkline } from "./drawing.js";
 
 const READINGS = 60; // Readings per sparkline: two minutes at one poll every 2 s.
@@ -64,16 +65,16 @@ export function whole(loads) {
 /** Build the list of member cards. `update(picture, loads, bases)` refreshes them from the latest poll. */
 export function memberCards() {
   const list = el("ul", { class: "members plain" });
-  const cards = new Map();
+  let cards = new Map();
 
   function update(now, loads, bases) {
     const ids = now.members.map((each) => each.id);
     if (ids.join(" ") !== [...cards.keys()].join(" ")) {
-      for (const id of [...cards.keys()]) if (!ids.includes(id)) cards.delete(id);
-      const kept = ids.map((id) => [id, cards.get(id) ?? card(id)]);
-      cards.clear();
-      for (const [id, each] of kept) cards.set(id, each);
-      clear(list).append(...kept.map(([, each]) => each.box));
+      cards = new Map(ids.map((id) => [id, cards.get(id) ?? card(id)]));
+      fill(
+        list,
+        [...cards.values()].map((each) => each.box),
+      );
     }
     for (const member of now.members)
       cards.get(member.id).update(member, loads[member.id] ?? null, bases[member.id] ?? null);
@@ -96,16 +97,23 @@ function card(id) {
   );
   const unseen = el("p", { class: "quiet", text: translate("cluster.notAsked"), hidden: true });
   const load = readings();
-  const transfer = el("button", {
-    type: "button",
-    text: translate("cluster.transfer"),
-    "aria-label": `${translate("cluster.transfer")}: ${id}`,
-  });
-  const snapshot = el("button", {
-    type: "button",
-    text: translate("cluster.snapshot"),
-    "aria-label": `${translate("cluster.snapshot")}: ${id}`,
-  });
+  let base = null;
+  /** Build the button that asks, sends the request `send()` and reports its response. The texts are `cluster.<name>…`. */
+  const action = (name, send) => {
+    const text = translate(`cluster.${name}`);
+    return rowButton(text, id, async () => {
+      const asking = { title: translate(`cluster.${name}Title`, { id }), confirm: text };
+      if (await confirmDialog(translate(`cluster.${name}Text`, { id }), asking))
+        toast(translate(`cluster.${name}Done`, { id, ...(await send()) }));
+    });
+  };
+  const transfer = action("transfer", () =>
+    api.post("/api/v1/cluster/transfer", { to: id }).then((body) => ({ id: body.leader_id })),
+  );
+  // Send the request only to this member, without failover.
+  const snapshot = action("snapshot", () =>
+    api.post("/api/v1/cluster/snapshot", {}, { members: () => [base] }),
+  );
   const actions = el("div", { class: "actions", hidden: true }, transfer, snapshot);
   const box = el(
     "li",
@@ -118,51 +126,19 @@ function card(id) {
     unseen,
     actions,
   );
-  let base = null;
-
-  transfer.addEventListener("click", () =>
-    busy(transfer, async () => {
-      if (
-        !(await confirmDialog(translate("cluster.transferText", { id }), {
-          title: translate("cluster.transferTitle", { id }),
-          confirm: translate("cluster.transfer"),
-        }))
-      )
-        return;
-      const { body } = await apiRequest("POST", "/api/v1/cluster/transfer", { body: { to: id } });
-      toast(translate("cluster.transferred", { id: body.leader_id }));
-    }),
-  );
-  snapshot.addEventListener("click", () =>
-    busy(snapshot, async () => {
-      if (
-        !(await confirmDialog(translate("cluster.snapshotText", { id }), {
-          title: translate("cluster.snapshotTitle", { id }),
-          confirm: translate("cluster.snapshot"),
-        }))
-      )
-        return;
-      // Send the request only to this member, without failover.
-      const { body } = await apiRequest("POST", "/api/v1/cluster/snapshot", {
-        body: {},
-        members: () => [base],
-      });
-      toast(translate("cluster.snapshotDone", { id: body.node_id, index: body.index }));
-    }),
-  );
 
   function update(member, reading, from) {
     base = from;
     box.dataset.role = member.role;
     role.dataset.role = member.role;
-    clear(role).append(el("span", { class: "dot", "aria-hidden": "true" }), roleName(member));
+    fill(role, el("span", { class: "dot", "aria-hidden": "true" }), roleName(member));
     address.textContent = member.api;
     program.textContent = programName(member);
     lag.textContent =
       member.lag === null
         ? translate("cluster.unknown")
         : member.lag === 0
-          ? translate("cluster.lagNone")
+          ? translate("cluster.nobody")
           : translate("cluster.lagEntries", { count: member.lag });
     room.hidden = member.freeMib === null;
     disk.classList.toggle("bad", member.isFull);
@@ -172,7 +148,7 @@ function card(id) {
       });
     unseen.hidden = !member.heard || member.answers;
     load.note(reading);
-    actions.hidden = user()?.role !== "admin" || !member.heard;
+    actions.hidden = !isAdmin() || !member.heard;
     transfer.hidden = member.leads || !member.voter;
     snapshot.hidden = base === null;
   }

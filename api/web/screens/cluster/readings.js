@@ -71,7 +71,6 @@ export function picture(answers) {
   const health =
     leaderId === null || spare < 0 ? "down" : members.some((each) => !each.heard) ? "worn" : "well";
   return {
-    name: newest.cluster,
     version: newest.version,
     configuration: members.map((each) => `${each.id} ${each.api}`).join(),
     leaderId,
@@ -111,7 +110,7 @@ function member(seat, answers, statuses, leader, leaderId, commit) {
           : voter
             ? "follower"
             : "learner",
-    applied: self?.applied_index ?? null,
+
     lag: heard && match !== null ? Math.max(0, commit - match) : null,
   };
 }

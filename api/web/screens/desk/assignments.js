@@ -1,18 +1,20 @@
 // The staff dialogs that list, assign and end a space's fixed desks.
 
-import { apiRequest } from "../../lib/api.js";
+import { load } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { byName } from "../../lib/names.js";
 import { dateInput, weekdayPicker } from "../../lib/pickers.js";
+import { api, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, today } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
-import { button, check, choice, field, fill, form, load } from "../admin/forms.js";
-import { giveAway, pathOf, releasedList, termsText, words } from "../mine/assignments.js";
+import { button, toast } from "../../lib/ui.js";
+import { askAboutAffected } from "../admin/affected.js";
+import { field, form } from "../admin/forms.js";
+import { giveAway, pathOf, releasedList, remainingDays, termsText, words } from "../mine/assignments.js";
 import { knownPerson, personPicker } from "./person_picker.js";
 
 const MAX_NAMED_DAYS = 12; // Maximum number of days to fetch when looking up the owners of conflicting bookings.
@@ -23,8 +25,7 @@ const titleOf = ({ space_id: space, seat_id: seat, user }) =>
 export async function openAssignments(view) {
   const body = el("div", { class: "desk-plans", tabindex: -1 });
   const redraw = () => load(body, draw);
-  const action = (name, work, kind) =>
-    button(words(name), () => work().finally(redraw), kind, { data: { act: name } });
+  const action = ({ name, text, act, kind }) => button(text, act, kind, { data: { act: name } });
   const row = (each) =>
     el(
       "li",
@@ -32,19 +33,19 @@ export async function openAssignments(view) {
       el("strong", { text: titleOf(each) }),
       el("span", { text: termsText(each) }),
       releasedList(each, redraw),
-      el(
-        "div",
-        { class: "row" },
-        action("giveAway", () => giveAway(each), ""),
-        action("end", () => end(view, each), "danger"),
-      ),
+      el("div", { class: "row" }, assignmentActions(() => each, redraw).map(action)),
     );
   async function draw() {
-    const { items } = (await apiRequest("GET", pathOf({ space_id: view.space.id }))).body;
+    const { items } = await api.get(pathOf({ space_id: view.space.id }));
     items.sort((one, other) => byName(titleOf(one), titleOf(other)));
     fill(
       body,
-      action("assign", () => assign(view), "main"),
+      action({
+        name: "assign",
+        text: words("assign"),
+        act: () => assign(view).finally(redraw),
+        kind: "main",
+      }),
       items.length ? el("ul", {}, items.map(row)) : el("p", { class: "quiet", text: words("none") }),
     );
   }
@@ -52,21 +53,19 @@ export async function openAssignments(view) {
   dialog({ title: words("title"), content: body }).addEventListener("close", view.again);
 }
 
-/** Return the staff actions for one day of a fixed desk, as [{name, text, kind, act}]. */
-export function assignmentDeeds(view, item) {
-  const deed = (name, kind, work) => ({
+/**
+ * Return the staff actions on the fixed desk that `read()` resolves with, for `rowActions`. `changed` is called after
+ * either, and `date` is the day to give away at first.
+ */
+export function assignmentActions(read, changed, date = "") {
+  const action = (name, kind, work) => ({
     name,
     kind,
     text: words(name),
-    act: async () => {
-      const { body } = await apiRequest("GET", pathOf({ space_id: item.space_id, id: item.assignment_id }));
-      await work(body).finally(view.again);
-    },
+    primary: !kind,
+    act: async () => work(await read()).finally(changed),
   });
-  return [
-    { ...deed("giveAway", "", (each) => giveAway(each, view.date)), primary: true },
-    deed("end", "danger", (each) => end(view, each)),
-  ];
+  return [action("giveAway", "", (assignment) => giveAway(assignment, date)), action("end", "danger", end)];
 }
 
 export async function assign({ space, date }, person = null) {
@@ -77,7 +76,7 @@ export async function assign({ space, date }, person = null) {
   const from = dateInput({ name: "from", value: [date, min].sort()[1], min, required: true });
   const until = dateInput({ name: "until", min: from.value });
   from.addEventListener("input", () => until.setAttribute("min", from.value));
-  const days = weekdayPicker(words("weekdays"), WEEKDAYS);
+  const days = weekdayPicker(translate("book.weekdays"), WEEKDAYS);
   days.node.addEventListener("change", () =>
     days.node.querySelector("input")?.setCustomValidity(days.read().length ? "" : words("someDay")),
   );
@@ -85,7 +84,7 @@ export async function assign({ space, date }, person = null) {
     title: words("assign"),
     content: [
       who.node,
-      field(translate("mine.seat"), seat),
+      field(translate("book.seat"), seat),
       el(
         "div",
         { class: "desk-pair" },
@@ -94,7 +93,7 @@ export async function assign({ space, date }, person = null) {
       ),
       days.node,
     ],
-    send: words("assign"),
+
     work: async () => {
       const { id } = await who.read();
       const dates = { from: from.value, until: until.value || null, weekdays: days.read() };
@@ -111,8 +110,7 @@ export async function assign({ space, date }, person = null) {
 async function send(space, terms) {
   for (let consent = {}; consent; ) {
     try {
-      return (await apiRequest("POST", pathOf({ space_id: space.id }), { body: { ...terms, ...consent } }))
-        .body;
+      return await api.post(pathOf({ space_id: space.id }), { ...terms, ...consent });
     } catch (problem) {
       if (problem.code !== "affected-changed") throw problem;
       const { affected } = problem.body;
@@ -124,18 +122,13 @@ async function send(space, terms) {
 
 async function namesOf(space, bookings) {
   const dates = [...new Set(bookings.map((each) => dateOf(each.starts_at)))].slice(0, MAX_NAMED_DAYS);
-  const path = `/api/v1/spaces/${encodeURIComponent(space.id)}/day`;
-  const days = await Promise.all(dates.map((date) => apiRequest("GET", `${path}?date=${date}`)));
-  const items = days.flatMap((each) => each.body.items);
+  const days = await Promise.all(dates.map((date) => api.get(spacePath(space.id, "day"), { date })));
+  const items = days.flatMap((each) => each.items);
   return new Map(items.map(({ id, user, guest }) => [id, user ? nameOf(user) : guest?.name]));
 }
 
 async function consentTo(space, { count, bookings, token }) {
   const names = await namesOf(space, bookings);
-  const sentence = words("inTheWay", { count });
-  const keep = el("input", { type: "radio", name: "then", value: "keep", checked: true });
-  const cancel = el("input", { type: "radio", name: "then", value: "cancel" });
-  const why = el("input", { name: "reason", maxlength: 200, autocomplete: "off" });
   const row = (each) =>
     el(
       "li",
@@ -143,44 +136,25 @@ async function consentTo(space, { count, bookings, token }) {
       el("b", { text: names.get(each.id) ?? "" }),
       el("span", { text: `${dayName(each.starts_at)}, ${hoursName(each.starts_at, each.ends_at)}` }),
     );
-  return form({
+  return askAboutAffected({
     title: words("assign"),
-    content: [
-      el("p", { text: sentence }),
-      el("ul", { class: "admin-list", tabindex: 0, "aria-label": sentence }, bookings.map(row)),
-      count > bookings.length &&
-        el("p", { text: translate("admin.andMore", { count: count - bookings.length }) }),
-      el(
-        "fieldset",
-        {},
-        el("legend", { text: translate("admin.then") }),
-        check(translate("admin.thenKeep"), keep),
-        check(translate("admin.thenCancel", { count }), cancel),
-      ),
-      field(translate("admin.reason"), why, translate("admin.reasonHint")),
-    ],
-    send: words("assign"),
-    work: async () => ({
-      affected_token: token,
-      if_affected: cancel.checked ? "cancel" : "keep",
-      reason: why.value,
-    }),
+    count,
+    token,
+    rows: bookings.map(row),
+    sentence: words("inTheWay", { count }),
   });
 }
 
-export async function end({ space }, assignment) {
-  const min = [today(space.timezone), assignment.from].sort()[1];
-  const until = dateInput({ name: "until", min, ...(assignment.until && { max: assignment.until }) });
+async function end(assignment) {
+  const until = dateInput({ name: "until", ...remainingDays(assignment) });
   const what = titleOf(assignment);
   const ended = await form({
     title: words("end"),
     content: [el("p", { text: what }), field(translate("mine.awayTo"), until, words("endHint"))],
-    send: words("end"),
+
     danger: true,
     work: () =>
-      until.value
-        ? apiRequest("PATCH", pathOf(assignment), { body: { until: until.value } })
-        : apiRequest("DELETE", pathOf(assignment)),
+      until.value ? api.patch(pathOf(assignment), { until: until.value }) : api.delete(pathOf(assignment)),
   });
   if (ended)
     toast(until.value ? words("endsOn", { what, date: dayName(until.value) }) : words("ended", { what }));

@@ -1,18 +1,18 @@
-// The staff dialogs that list, create, change and cancel a person's series and waitlist entries in a space, and that
-// approve or decline a whole series at once.
+// The staff dialogs that list, create, change and cancel a person's series and waitlist entries in a space.
 
-import { apiRequest } from "../../lib/api.js";
+import { acts, load } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
-import { dateInput } from "../../lib/pickers.js";
+import { allPages } from "../../lib/pages.js";
+import { dateInput, datesText } from "../../lib/pickers.js";
+import { api, seriesPath, waitlistPath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { isLive, labelOf } from "../../lib/spaces.js";
 import { clock, dateOf, dayName, durationName, hoursName } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
-import { button, choice, clockInput, clockOf, field, fill, form, load } from "../admin/forms.js";
-import { allPages } from "../mine/data.js";
+import { button, toast } from "../../lib/ui.js";
+import { clockInput, clockOf, field, form } from "../admin/forms.js";
 import { slotsOf } from "../mine/labels.js";
 import { extendSeries, sendSeries } from "../mine/series.js";
 import { personPicker } from "./person_picker.js";
@@ -25,41 +25,6 @@ const RULES = {
 const MINUTES_PER_DAY = 24 * 60;
 
 const words = (key, values) => translate(`desk.plans.${key}`, values);
-const post = async (path, body = {}) => (await apiRequest("POST", `/api/v1/${path}`, { body })).body;
-
-/**
- * Return the actions that approve or decline a whole series, as [{name, kind, act}]. Only the first of several pending
- * requests in a series gets them.
- */
-export function seriesDecisionButtons(view, item, who) {
-  const open = view.requests.filter((each) => item.series_id && each.series_id === item.series_id);
-  const count = open.length;
-  if (count < 2 || open[0].id !== item.id) return [];
-  const path = `series/${encodeURIComponent(item.series_id)}`;
-  const approve = async () => {
-    const { items } = await post(`${path}/approve`).finally(view.again);
-    toast(words("approved", { who, count: items.length }));
-  };
-  const decline = async () => {
-    const reason = el("input", { name: "reason", maxlength: 200, autocomplete: "off", autofocus: true });
-    const answer = await form({
-      title: translate("desk.do.declineSeries"),
-      content: [
-        el("p", { text: `${who}: ${words("bookings", { count })}` }),
-        field(translate("desk.why"), reason),
-      ],
-      send: translate("desk.do.declineSeries"),
-      danger: true,
-      work: () => post(`${path}/decline`, { reason: reason.value.trim() }),
-    });
-    view.again();
-    if (answer) toast(words("declined", { who, count: answer.items.length }));
-  };
-  return [
-    { name: "approveSeries", kind: "", act: approve },
-    { name: "declineSeries", kind: "danger", act: decline },
-  ];
-}
 
 /** Prompt for a person, then show that person's series and waitlist entries. */
 export async function openPlans(view) {
@@ -67,7 +32,7 @@ export async function openPlans(view) {
   const person = await form({
     title: words("title"),
     content: [who.node],
-    send: words("show"),
+    send: translate("admin.show"),
     work: who.read,
   });
   if (!person) return;
@@ -78,21 +43,21 @@ export async function openPlans(view) {
 }
 
 async function draw(body, plans) {
-  const whose = `user_id=${encodeURIComponent(plans.person.id)}`;
+  const whose = { user_id: plans.person.id };
   const [records, waitlist] = await Promise.all([
-    allPages(`/api/v1/series?when=upcoming&${whose}`),
-    apiRequest("GET", `/api/v1/waitlist?${whose}`),
+    allPages("/api/v1/series", { when: "upcoming", ...whose }),
+    api.get("/api/v1/waitlist", whose),
   ]);
   const isHere = (each) => each.space_id === plans.space.id;
   const series = [];
   for (const { id } of records.items) {
-    const { items, rrule } = (await apiRequest("GET", `/api/v1/series/${encodeURIComponent(id)}`)).body;
+    const { items, rrule } = await api.get(seriesPath(id));
     const ahead = items.filter(
       (each) => isHere(each) && isLive(each) && Date.parse(each.starts_at) > Date.now(),
     );
     if (ahead.length) series.push(seriesRow(plans, { id, rrule }, ahead));
   }
-  const entries = waitlist.body.items.filter((each) => isHere(each) && each.status !== "promoted");
+  const entries = waitlist.items.filter((each) => isHere(each) && each.status !== "promoted");
   const list = (rows) =>
     rows.length ? el("ul", {}, rows) : el("p", { class: "quiet", text: words("none") });
   fill(
@@ -100,7 +65,7 @@ async function draw(body, plans) {
     el("h3", { text: words("series") }),
     list(series),
     action(plans, "newSeries", () => newSeries(plans)),
-    el("h3", { text: words("waitlist") }),
+    el("h3", { text: translate("mine.waiting") }),
     list(entries.map((each) => entryRow(plans, each))),
     action(plans, "join", () => join(plans)),
   );
@@ -111,29 +76,28 @@ const action = (plans, name, work, kind = "") =>
   button(words(name), () => work().finally(plans.redraw), kind, { data: { act: name } });
 
 function row(place, detail, data, ...actions) {
-  const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : words("anyDesk");
+  const seat = place.seat_id ? labelOf(place.space_id, place.seat_id) : translate("book.any-seat");
   return el(
     "li",
     { data },
     el("strong", { text: `${seat}, ${hoursName(place.starts_at, place.ends_at)}` }),
     el("span", { text: detail }),
-    el("div", { class: "acts" }, actions),
+    acts(actions),
   );
 }
 
 function seriesRow(plans, { id, rrule }, ahead) {
-  const path = `series/${encodeURIComponent(id)}`;
-  const days = [...new Set([ahead[0], ahead.at(-1)].map((each) => dayName(dateOf(each.starts_at))))];
-  const detail = `${words("bookings", { count: ahead.length })}: ${days.join(" – ")}`;
+  const [first, last] = [ahead[0], ahead.at(-1)].map((each) => dateOf(each.starts_at));
+  const detail = `${words("bookings", { count: ahead.length })}: ${datesText({ first, last })}`;
   const change = async () => {
     const place = placeFields(plans, ahead[0]);
-    const date = dateField(dateOf(ahead[0].starts_at));
-    const newDay = () => (date.value === dateOf(ahead[0].starts_at) ? {} : { date: date.value });
+    const date = dateField(first);
+    const newDay = () => (date.value === first ? {} : { date: date.value });
     await form({
       title: words("changeSeries"),
-      content: [el("p", { text: detail }), field(words("firstDay"), date), ...place.fields],
+      content: [el("p", { text: detail }), field(translate("mine.awayFrom"), date), ...place.fields],
       send: translate("admin.save"),
-      work: () => sendSeries(`/api/v1/${path}/move`, { ...place.read(), ...newDay() }, plans.space.id),
+      work: () => sendSeries(seriesPath(id, "move"), { ...place.read(), ...newDay() }, plans.space.id),
     });
   };
   const cancel = async () => {
@@ -144,7 +108,7 @@ function seriesRow(plans, { id, rrule }, ahead) {
         confirm: words("cancelSeries"),
       })
     )
-      toast(words("cancelled", { count: (await post(`${path}/cancel`)).cancelled.length }));
+      toast(words("cancelled", { count: (await api.post(seriesPath(id, "cancel"), {})).cancelled.length }));
   };
   const actions = [
     action(plans, "change", change),
@@ -170,7 +134,7 @@ function entryRow(plans, entry) {
   return row(entry, detail, { waiting: entry.id }, ...actions);
 }
 
-const leave = (entry) => post(`waitlist/${encodeURIComponent(entry.id)}/leave`);
+const leave = (entry) => api.post(waitlistPath(entry.id, "leave"), {});
 
 /** Build the fields for seat, start time and length. `read()` returns their values as API request fields. */
 function placeFields({ space }, before, first = []) {
@@ -186,7 +150,7 @@ function placeFields({ space }, before, first = []) {
   const slots = choice(lengths, String((before && slotsOf(before)) || 1), { name: "slots" });
   return {
     fields: [
-      field(translate("mine.seat"), seat),
+      field(translate("book.seat"), seat),
       field(translate("mine.time"), time),
       field(translate("mine.length"), slots),
     ],
@@ -214,12 +178,12 @@ async function newSeries(plans) {
   await form({
     title: words("newSeries"),
     content: [
-      field(words("firstDay"), date),
+      field(translate("mine.awayFrom"), date),
       ...place.fields,
-      field(words("repeat"), repeat),
+      field(translate("book.repeat"), repeat),
       field(words("count"), count),
     ],
-    send: words("book"),
+    send: translate("book.confirm"),
     work: () =>
       sendSeries(
         "/api/v1/series",
@@ -242,7 +206,7 @@ async function newSeries(plans) {
  */
 async function join(plans, before) {
   const date = dateField(before ? dateOf(before.starts_at) : plans.date);
-  const place = placeFields(plans, before, [["", words("anyDesk")]]);
+  const place = placeFields(plans, before, [["", translate("book.any-seat")]]);
   const entry = await form({
     title: words(before ? "change" : "join"),
     content: [
@@ -255,7 +219,7 @@ async function join(plans, before) {
       const wanted = place.read();
       const having =
         before && !wanted.seat_id ? { attributes: before.attributes, fields: before.fields } : {};
-      return post("waitlist", {
+      return api.post("/api/v1/waitlist", {
         ...wanted,
         ...having,
         space_id: plans.space.id,

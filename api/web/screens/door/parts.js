@@ -1,6 +1,6 @@
 // Helpers shared by the door screens: seat status texts and QR codes.
 
-import { el, svg } from "../../lib/dom.js";
+import { svg } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { clock, dateOf, dayName, daysAfter, endName, hoursName, today } from "../../lib/time.js";
 
@@ -51,6 +51,3 @@ export const KINDS = {
   reserved: ["", "/"],
   mine: ["mine", "★"],
 };
-
-export const headline = (title, ...more) =>
-  el("header", { class: "view-head" }, el("h1", { text: title }), ...more);

@@ -1,106 +1,85 @@
 // The card for the user's second factors: the list, enrolment and recovery codes.
 
-import { apiRequest } from "../../lib/api.js";
-import { card, labelled, placeholder, trouble } from "../../lib/components.js";
-import { confirmDialog, dialog } from "../../lib/dialog.js";
-import { byId, clear, el } from "../../lib/dom.js";
+import { acts, item, itemList, loadingCard, riskyButton, rowButton } from "../../lib/components.js";
+import { confirmDialog, dialog, whenClosed } from "../../lib/dialog.js";
+import { byId, clear, el, find } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { dayName } from "../../lib/time.js";
-import { toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 import { passwordField } from "../account/password.js";
-import { button, fill, form } from "../admin/forms.js";
+import { lastUsed } from "../account/tokens.js";
+import { field, form, textInput } from "../admin/forms.js";
 import { qrCode } from "../door/parts.js";
 import { createPasskey, worksHere } from "./passkeys.js";
 import { codeInput } from "./prove.js";
 
 const ME = "/api/v1/me";
 
-const post = async (path, body) => (await apiRequest("POST", `${ME}/${path}`, { body })).body;
-
 /** Build the second factors card, which loads its content asynchronously. `onAdded` is called after a factor is enrolled. */
-export function factorsCard(onAdded) {
-  const body = el("div", { class: "stack" }, placeholder(1));
-  load(body, onAdded);
-  return card(
-    "factors",
-    translate("factors.title"),
-    el("p", { class: "quiet", text: translate("factors.hint") }),
-    body,
-  );
-}
+export const factorsCard = (onAdded) => loadingCard("factors", (reload) => content(reload, onAdded));
 
-async function load(body, onAdded) {
-  const act = (text, work, kind = "", more = {}) =>
-    button(
-      text,
-      async () => {
-        if (!(await work())) return;
-        await load(body, onAdded);
-        body.querySelector(":scope > .acts button")?.focus();
-      },
-      kind,
-      more,
-    );
-  try {
-    const own = (await apiRequest("GET", `${ME}/factors`)).body;
-    const [host, enrolled] = [own.passkey_host, own.items.length > 0];
-    fill(
-      body,
-      own.required && !enrolled && el("p", { role: "status", text: translate("factors.required") }),
-      own.items.some((each) => each.needs_review) &&
-        el("p", { class: "warn", role: "status", text: translate("factors.review") }),
-      enrolled &&
-        el(
-          "ul",
-          { class: "items" },
-          own.items.map((each) => row(each, act)),
+async function content(reload, onAdded) {
+  const changing = (work) => async () => {
+    if (!(await work())) return;
+    await reload();
+    find(document, ".factors .stack > .acts button")?.focus();
+  };
+  const own = await api.get(`${ME}/factors`);
+  const [host, enrolled] = [own.passkey_host, own.items.length > 0];
+  return [
+    own.required && !enrolled && el("p", { role: "status", text: translate("factors.required") }),
+    own.items.some((each) => each.needs_review) &&
+      el("p", { class: "warn", role: "status", text: translate("factors.review") }),
+    enrolled && itemList(own.items.map((each) => row(each, changing))),
+    enrolled && el("p", { text: translate("factors.left", { left: own.recovery_codes_left }) }),
+    acts(
+      worksHere(host) &&
+        button(
+          translate("factors.addPasskey"),
+          changing(() => enrol("passkey", own, onAdded)),
         ),
-      enrolled && el("p", { text: translate("factors.left", { left: own.recovery_codes_left }) }),
-      el(
-        "div",
-        { class: "acts" },
-        worksHere(host) && act(translate("factors.addPasskey"), () => enrol("passkey", own, onAdded)),
-        act(translate("factors.addApp"), () => enrol("totp", own, onAdded)),
-        enrolled && act(translate("factors.renew"), renewCodes),
+      button(
+        translate("factors.addApp"),
+        changing(() => enrol("totp", own, onAdded)),
       ),
-      !worksHere(host) &&
-        el("p", {
-          class: "quiet",
-          text: translate(host ? "factors.elsewhere" : "problem.no-passkeys", { host }),
-        }),
-    );
-  } catch (problem) {
-    clear(body).append(trouble(problem, () => load(body, onAdded)));
-  }
+      enrolled && button(translate("factors.renew"), changing(renewCodes)),
+    ),
+    !worksHere(host) &&
+      el("p", {
+        class: "quiet",
+        text: translate(host ? "factors.elsewhere" : "problem.no-passkeys", { host }),
+      }),
+  ];
 }
 
-function row({ id, kind, name, created_at: addedAt, used_at: usedAt, needs_review: unreviewed }, act) {
-  const text = translate("factors.remove");
-  const remove = async () =>
-    (await confirmDialog(translate("factors.removeSure", { name }), { danger: true, confirm: text })) &&
-    apiRequest("DELETE", `${ME}/factors/${id}`);
-  const keep = () => apiRequest("POST", `${ME}/factors/${id}/keep`);
-  const added = translate("factors.addedOn", { when: dayName(addedAt) });
-  const used = usedAt ? translate("tokens.used", { when: dayName(usedAt) }) : translate("tokens.unused");
-  return el(
-    "li",
-    { class: "item" },
-    el(
-      "div",
-      { class: "what" },
-      el("strong", { text: name }),
-      el("span", {
-        class: "quiet",
-        text: [translate(kind === "totp" ? "factors.app" : "factors.passkey"), added, used].join(" · "),
-      }),
-    ),
-    el(
-      "div",
-      { class: "acts" },
-      unreviewed &&
-        act(translate("factors.keep"), keep, "", { "aria-label": `${translate("factors.keep")}: ${name}` }),
-      act(text, remove, "danger", { "aria-label": `${text}: ${name}` }),
+function row(factor, changing) {
+  const { name, kind } = factor;
+  const path = `${ME}/factors/${factor.id}`;
+  const facts = [
+    translate(kind === "totp" ? "factors.app" : "factors.passkey"),
+    translate("factors.addedOn", { when: dayName(factor.created_at) }),
+    lastUsed(factor),
+  ];
+  return item(
+    {},
+    name,
+    [],
+    facts.join(" · "),
+    acts(
+      factor.needs_review &&
+        rowButton(
+          translate("factors.keep"),
+          name,
+          changing(() => api.post(`${path}/keep`)),
+        ),
+      riskyButton(
+        translate("admin.remove"),
+        name,
+        translate("factors.removeSure", { name }),
+        changing(() => api.delete(path)),
+      ),
     ),
   );
 }
@@ -108,25 +87,19 @@ function row({ id, kind, name, created_at: addedAt, used_at: usedAt, needs_revie
 async function enrol(kind, own, onAdded) {
   clear(byId("toasts")); // Clear any "second factor required" error toast, which would otherwise stay on screen.
   const title = translate(kind === "totp" ? "factors.addApp" : "factors.addPasskey");
-  const name = el("input", {
-    name: "name",
-    required: true,
-    maxlength: 100,
-    autocomplete: "off",
-    autofocus: true,
-  });
+  const name = textInput("name", { required: true, maxlength: 100, autofocus: true });
   const password = passwordField("current-password");
-  const add = ({ ticket }, proof) => post("factors", { ticket, name: name.value, ...proof });
+  const add = ({ ticket }, proof) => api.post(`${ME}/factors`, { ticket, name: name.value, ...proof });
   const first = await form({
     title,
     send: translate("join.next"),
     content: [
-      labelled(translate("factors.name"), name),
-      own.password_needed && labelled(translate("factors.password"), password.field),
+      field(translate("factors.name"), name),
+      own.password_needed && field(translate("factors.password"), password.field),
       !own.items.length && el("p", { class: "quiet", text: translate("factors.first") }),
     ],
     work: async () => {
-      const setup = await post("factor-setup", { kind, password: password.value() });
+      const setup = await api.post(`${ME}/factor-setup`, { kind, password: password.value() });
       return setup.passkey ? add(setup, { passkey: await createPasskey(setup.passkey) }) : setup;
     },
   });
@@ -147,14 +120,17 @@ function scan(title, setup, add) {
       el("p", { text: translate("factors.scan") }),
       el("a", { href: setup.qr.link }, qrCode({ ...setup.qr, link: translate("factors.open") })),
       el("p", { class: "factor-secret" }, el("code", { text: setup.secret.match(/.{4}/g).join(" ") })),
-      labelled(translate("factors.appCode"), code),
+      field(translate("factors.appCode"), code),
     ],
     work: () => add(setup, { code: code.value }),
   });
 }
 
 async function renewCodes() {
-  return (await confirmDialog(translate("factors.renewSure"))) && showCodes(await post("recovery-codes", {}));
+  return (
+    (await confirmDialog(translate("factors.renewSure"))) &&
+    showCodes(await api.post(`${ME}/recovery-codes`, {}))
+  );
 }
 
 function showCodes({ recovery_codes: codes }) {
@@ -180,7 +156,5 @@ function showCodes({ recovery_codes: codes }) {
       { text: translate("factors.saved"), kind: "main" },
     ],
   });
-  return new Promise((done) => {
-    box.addEventListener("close", done);
-  });
+  return whenClosed(box);
 }

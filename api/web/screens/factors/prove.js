@@ -1,13 +1,15 @@
 // Second factor verification: the second step of a login, passkey-only login, and step-up authentication.
 
-import { apiRequest, factors } from "../../lib/api.js";
-import { labelled } from "../../lib/components.js";
-import { dialog } from "../../lib/dialog.js";
+import { factors } from "../../lib/api.js";
+import { errorLine, reportIn } from "../../lib/components.js";
+import { dialog, submitting, whenClosed } from "../../lib/dialog.js";
 import { byId, clear, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { BROWSER, Dismissed, signIn } from "../../lib/session.js";
-import { busy, problemText } from "../../lib/ui.js";
+import { button, problemText } from "../../lib/ui.js";
+import { exactInput, field } from "../admin/forms.js";
 import { getPasskey, worksHere } from "./passkeys.js";
 
 const AUTH = "/api/v1/auth";
@@ -16,15 +18,7 @@ const AUTH = "/api/v1/auth";
 let steppingUp = null;
 
 export const codeInput = (more = {}) =>
-  el("input", {
-    name: "code",
-    required: true,
-    maxlength: 64,
-    autocomplete: "one-time-code",
-    autocapitalize: "none",
-    spellcheck: "false",
-    ...more,
-  });
+  exactInput("code", { maxlength: 64, autocomplete: "one-time-code", ...more });
 
 /**
  * Prompt for a code or a passkey until `send` succeeds, then resolve with true. Resolve with false if the user closes
@@ -35,48 +29,45 @@ async function prove(hint, readOptions, send) {
   const usable = passkey && worksHere(passkey.rpId);
   clear(byId("toasts")); // Clear existing toasts, which would otherwise be moved into the dialog.
   const code = codeInput();
-  const notice = el("p", { class: "problem", role: "alert" });
+  const notice = errorLine();
   const submit = el("button", {
     type: "submit",
     class: usable ? "" : "main",
     text: translate("factors.confirm"),
   });
-  const attempt = (button, proof) =>
-    busy(button, async () => {
-      notice.textContent = "";
-      try {
+  const explain = (problem) => {
+    code.select();
+    return problem.code === "too-many-attempts" ? translate("factors.wait") : problemText(problem);
+  };
+  const attempt = (proof) => () =>
+    reportIn(
+      notice,
+      async () => {
         await send(await proof());
         box.close("done");
-      } catch (problem) {
-        notice.textContent =
-          problem.code === "too-many-attempts" ? translate("factors.wait") : problemText(problem);
-        code.select();
-      }
-    });
-  const byPasskey = el("button", { type: "button", class: "main", text: translate("app.passkey") });
+      },
+      explain,
+    );
   // Fetch a new challenge on each click, because the previous one may have expired while the dialog was open.
-  byPasskey.addEventListener("click", () =>
-    attempt(byPasskey, async () => ({ passkey: await getPasskey((await readOptions()).passkey) })),
+  const byPasskey = button(
+    translate("app.passkey"),
+    attempt(async () => ({ passkey: await getPasskey((await readOptions()).passkey) })),
+    "main",
   );
   const form = el(
     "form",
-    { class: "stack" },
+    { class: "stack", on: { submit: submitting(attempt(() => ({ code: code.value }))) } },
     el("p", { text: hint }),
     usable ? byPasskey : passkey && el("p", { text: translate("factors.elsewhere", { host: passkey.rpId }) }),
-    labelled(translate(totp ? "factors.anyCode" : "factors.recoveryCode"), code),
+    field(translate(totp ? "factors.anyCode" : "factors.recoveryCode"), code),
     notice,
     submit,
     el("p", { class: "quiet", text: translate("factors.lost") }),
   );
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    attempt(submit, () => ({ code: code.value }));
-  });
+
   const box = dialog({ title: translate("factors.prove"), content: form, over: true });
   (usable ? byPasskey : code).focus();
-  await new Promise((done) => {
-    box.addEventListener("close", done);
-  });
+  await whenClosed(box);
   return box.returnValue === "done";
 }
 
@@ -85,8 +76,7 @@ async function prove(hint, readOptions, send) {
  * Dismissed.
  */
 export async function logInByFactor(ticket) {
-  const options = async () =>
-    (await apiRequest("POST", `${AUTH}/factor/options`, { body: { ticket }, signed: false })).body;
+  const options = () => api.post(`${AUTH}/factor/options`, { ticket }, { signed: false });
   const send = (proof) => signIn(`${BROWSER}/factor`, { ticket, ...proof });
   if (!ticket) await send({ passkey: await getPasskey((await options()).passkey) });
   else if (!(await prove(translate("factors.logInHint"), options, send))) throw new Dismissed();
@@ -95,7 +85,7 @@ export async function logInByFactor(ticket) {
 
 /** Redirect to the factors screen if any factor needs review after a password reset, since an attacker may have added it. */
 async function offerReview() {
-  const { items } = (await apiRequest("GET", "/api/v1/me/factors")).body;
+  const { items } = await api.get("/api/v1/me/factors");
   if (items.some((each) => each.needs_review)) go("factor");
 }
 
@@ -103,8 +93,8 @@ async function offerReview() {
 function stepUp() {
   steppingUp ??= prove(
     translate("factors.stepUpHint"),
-    async () => (await apiRequest("POST", `${AUTH}/step-up/options`)).body,
-    (body) => apiRequest("POST", `${AUTH}/step-up`, { body }),
+    () => api.post(`${AUTH}/step-up/options`),
+    (body) => api.post(`${AUTH}/step-up`, body),
   ).finally(() => {
     steppingUp = null;
   });

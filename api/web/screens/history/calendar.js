@@ -1,87 +1,53 @@
 // The card that creates, copies and revokes calendar feed URLs for the user's own bookings, for a space or for one
 // seat.
 
-import { apiRequest, origin } from "../../lib/api.js";
-import { card, labelled, placeholder, trouble } from "../../lib/components.js";
-import { confirmDialog } from "../../lib/dialog.js";
-import { clear, el } from "../../lib/dom.js";
+import { origin } from "../../lib/api.js";
+import { loadingCard, riskyButton } from "../../lib/components.js";
+import { confirmDialog, submitting } from "../../lib/dialog.js";
+import { choice, el, find, setOptions } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { user } from "../../lib/session.js";
-import { labelOf, spaceOf, spaces } from "../../lib/spaces.js";
+import { api } from "../../lib/requests.js";
+import { isStaff } from "../../lib/session.js";
+import { labelOf, spaceName, spaceOf, spaces } from "../../lib/spaces.js";
 import { localMoment } from "../../lib/time.js";
-import { busy, toast } from "../../lib/ui.js";
+import { toast } from "../../lib/ui.js";
+import { check, copyField, field, whenChanged } from "../admin/forms.js";
 
 const PATH = "/api/v1/me/calendars";
 
 /** Build the calendar feeds card, which loads its content asynchronously. */
-export function calendarCard() {
-  const body = el("div", {}, placeholder(1));
-  load(body);
-  return card(
-    "calendar",
-    translate("calendar.title"),
-    el("p", { class: "quiet", text: translate("calendar.hint") }),
-    el("p", { class: "quiet", text: translate("calendar.often") }),
-    body,
-  );
-}
-
-async function load(body) {
-  try {
-    const [answer] = await Promise.all([apiRequest("GET", PATH), spaces()]);
-    draw(body, answer.body.items);
-  } catch (problem) {
-    clear(body).append(trouble(problem, () => load(body)));
-  }
-}
-
-function draw(body, items) {
-  clear(body).append(
-    el(
-      "ul",
-      { class: "plain" },
-      items.map((each) => row(body, each)),
-    ),
-    maker(body, items),
-  );
-}
+export const calendarCard = () =>
+  loadingCard("calendar", async (reload) => {
+    const [{ items }, all] = await Promise.all([api.get(PATH), spaces()]);
+    return [
+      el("p", { class: "quiet", text: translate("calendar.often") }),
+      items.map((each) => row(each, reload)),
+      maker(all, items, reload),
+    ];
+  });
 
 /** Return a label for the bookings that a calendar feed contains. */
 function nameOf({ space_id: space, seat_id: seat, names }) {
-  if (!space) return translate("calendar.mine");
-  const place = [seat && labelOf(space, seat), spaceOf(space)?.name || space].filter(Boolean).join(", ");
+  if (!space) return translate("mine.title");
+  const place = [seat && labelOf(space, seat), spaceName(space)].filter(Boolean).join(", ");
   return names ? `${place} (${translate("calendar.withNames")})` : place;
 }
 
-function row(body, calendar) {
+function row(calendar, reload) {
   const name = nameOf(calendar);
-  const revoke = el("button", {
-    type: "button",
-    class: "danger",
-    text: translate("calendar.end"),
-    "aria-label": `${translate("calendar.end")}: ${name}`,
+  const revoke = riskyButton(translate("calendar.end"), name, translate("calendar.endSure"), async () => {
+    await api.delete(`${PATH}/${encodeURIComponent(calendar.id)}`);
+    toast(translate("calendar.ended"));
+    await reload();
+    find(document, ".calendar button")?.focus();
   });
-  revoke.addEventListener("click", () =>
-    busy(revoke, async () => {
-      const sure = { danger: true, confirm: translate("calendar.end") };
-      if (!(await confirmDialog(translate("calendar.endSure"), sure))) return;
-      await apiRequest("DELETE", `${PATH}/${encodeURIComponent(calendar.id)}`);
-      toast(translate("calendar.ended"));
-      await load(body);
-      body.querySelector("button")?.focus();
-    }),
-  );
   return el(
-    "li",
+    "div",
     { data: { calendar: calendar.id } },
+    el("b", { text: name }),
     calendar.path
-      ? addressRow(origin() + calendar.path, name, revoke)
-      : el(
-          "div",
-          { class: "address" },
-          el("p", { text: `${name}. ${translate("calendar.hidden")}` }),
-          revoke,
-        ),
+      ? copyField(name, origin() + calendar.path, revoke)
+      : el("div", { class: "row" }, translate("calendar.hidden"), revoke),
     el("p", {
       class: "quiet",
       text: translate("calendar.since", { when: localMoment(calendar.created_at) }),
@@ -89,43 +55,24 @@ function row(body, calendar) {
   );
 }
 
-/** Build a read-only URL field with a Copy button. */
-export function addressRow(address, name = translate("calendar.address"), ...more) {
-  const field = el("input", {
-    type: "text",
-    readonly: true,
-    value: address,
-    on: { focus: () => field.select() },
-  });
-  const copy = el("button", {
-    type: "button",
-    class: "main",
-    text: translate("calendar.copy"),
-    "aria-label": `${translate("calendar.copy")}: ${name}`,
-    on: { click: () => copyText(address, field) },
-  });
-  return el("div", { class: "address" }, labelled(name, field), copy, more);
-}
-
 /** Build the form that creates a calendar feed. A new feed replaces any existing feed for the same space and seat. */
-function maker(body, items) {
-  const options = (list) => list.map(([value, text]) => el("option", { value, text }));
+function maker(all, items, reload) {
   const seat = el("select", { name: "seat" });
   const names = el("input", { type: "checkbox", name: "names" });
-  const where = labelled(translate("calendar.seat"), seat);
-  const whose = el("label", { class: "tick" }, names, translate("calendar.names"));
-  const what = el("select", { name: "space" }, options([["", translate("calendar.mine")]]));
-  spaces().then((all) => what.append(...options(all.map((each) => [each.id, each.name]))));
+  const where = field(translate("book.seat"), seat);
+  const whose = check(translate("calendar.names"), names);
+  const what = choice([["", translate("mine.title")], ...all.map((each) => [each.id, each.name])], "", {
+    name: "space",
+  });
   const fit = () => {
     const space = spaceOf(what.value);
     where.hidden = !space;
-    whose.hidden = !space || !(user()?.role === "admin" || user()?.staff_of.includes(space.id));
+    whose.hidden = !space || !isStaff(space.id);
     names.checked = false;
     const seats = (space?.seats || []).map((each) => [each.id, each.label]);
-    seat.replaceChildren(...options([["", translate("calendar.allSeats")], ...seats]));
+    setOptions(seat, [["", translate("door.allSeats")], ...seats]);
   };
-  what.addEventListener("change", fit);
-  fit();
+  whenChanged([what], fit);
   const make = el("button", {
     type: "submit",
     class: items.length ? "" : "main",
@@ -139,35 +86,16 @@ function maker(body, items) {
       !(await confirmDialog(translate("calendar.another"), { confirm: translate("calendar.make") }))
     )
       return;
-    const { id } = (await apiRequest("POST", PATH, { body: { ...wanted, names: names.checked } })).body;
-    await load(body);
-    body.querySelector(`[data-calendar="${CSS.escape(id)}"] input`)?.focus();
-  };
-  const submit = (event) => {
-    event.preventDefault();
-    busy(make, send);
+    const { id } = await api.post(PATH, { ...wanted, names: names.checked });
+    await reload();
+    find(document, `[data-calendar="${CSS.escape(id)}"] input`)?.focus();
   };
   return el(
     "form",
-    { class: "row", on: { submit } },
-    labelled(translate("calendar.what"), what),
+    { class: "row", on: { submit: submitting(send) } },
+    field(translate("calendar.what"), what),
     where,
     whose,
     make,
   );
-}
-
-/**
- * Copy text to the clipboard. If that is denied, as on plain HTTP outside localhost, select the text so that the user
- * can copy it with the keyboard.
- */
-async function copyText(text, field) {
-  try {
-    await navigator.clipboard.writeText(text);
-    toast(translate("calendar.copied"));
-  } catch {
-    field.focus();
-    field.select();
-    toast(translate("calendar.copyYourself"));
-  }
 }

@@ -1,17 +1,17 @@
 // CSV export of the booking history: RFC 4180 in UTF-8, one row per booking, using the list's current filters. Other
 // programs parse these files, so headings and statuses have their own translation keys, whose texts must never change.
 
-import { apiRequest } from "../../lib/api.js";
 import { csvOf } from "../../lib/csv.js";
 import { saveFile } from "../../lib/download.js";
 import { MAX_PAGE } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
-import { spaceOf, spaces } from "../../lib/spaces.js";
+import { allPages } from "../../lib/pages.js";
+import { spaceName, spaces } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
 
 const MAX_ROWS = 20_000; // The export stops after this many rows, and a toast warns that it is truncated.
 const COLUMNS = {
-  space: (each) => spaceOf(each.space_id)?.name || each.space_id,
+  space: (each) => spaceName(each.space_id),
   seat: (each) => each.seat_label,
   starts_at: (each) => each.starts_at,
   ends_at: (each) => each.ends_at,
@@ -25,27 +25,18 @@ const COLUMNS = {
 /** Fetch the bookings that match the query and download them as a CSV file. */
 export async function saveCsv(query) {
   await spaces();
-  const asked = new URLSearchParams(query);
-  asked.set("limit", String(MAX_PAGE));
-  const items = [];
-  for (let next = ""; next !== null && items.length < MAX_ROWS; ) {
-    if (next) asked.set("cursor", next);
-    const { body } = await apiRequest("GET", `/history?${asked}`);
-    items.push(...body.items);
-    next = body.next;
-    if (next && items.length >= MAX_ROWS)
-      toast(translate("history.csvCut", { count: items.length }), { kind: "bad" });
-  }
-  saveTable(
-    Object.fromEntries(Object.entries(COLUMNS).map(([name, of]) => [`history.column.${name}`, of])),
-    items,
-    "deskraft-history.csv",
-  );
+  const { items, cut } = await allPages("/history", query, MAX_ROWS / MAX_PAGE);
+  if (cut) toast(translate("history.csvCut", { count: items.length }), { kind: "bad" });
+  saveTable(COLUMNS, items, "deskraft-history.csv");
 }
 
-/** Download items as a CSV file. `columns` maps each heading's translation key to a function that returns the cell's value. */
+/** Download items as a CSV file. `columns` maps each column's name to a function that returns the cell's value. */
 export function saveTable(columns, items, name) {
   const rows = items.map((each) => Object.values(columns).map((of) => of(each)));
-  saveFile(csvOf([Object.keys(columns).map((key) => translate(key)), ...rows]), "text/csv", name);
+  saveFile(
+    csvOf([Object.keys(columns).map((key) => translate(`history.column.${key}`)), ...rows]),
+    "text/csv",
+    name,
+  );
   toast(translate("history.csvSaved", { count: items.length }));
 }

@@ -4,35 +4,33 @@
 // independently, so a node that lost or altered data would report a different one. The page queries all nodes and
 // compares their digests.
 
-import { apiRequest, origins, Problem } from "../../lib/api.js";
-import { chip, placeholder, trouble } from "../../lib/components.js";
-import { clear, el } from "../../lib/dom.js";
+import { origins, Problem } from "../../lib/api.js";
+import { chip, loadInto, placeholder } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api, bookingPath } from "../../lib/requests.js";
 import { nameOf, seesCluster, user } from "../../lib/session.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dayName, hoursName, momentName } from "../../lib/time.js";
-import { busy } from "../../lib/ui.js";
+import { button } from "../../lib/ui.js";
 
 /** Fetch a booking's history and render it into `box` as a timeline. */
-export async function showTimeline(booking, box) {
-  clear(box).append(placeholder(2));
-  try {
-    const [{ body }, people] = await Promise.all([
-      apiRequest("GET", `/api/v1/bookings/${encodeURIComponent(booking.id)}/history`),
-      apiRequest("GET", "/api/v1/me/deputies"),
+export function showTimeline(booking, box) {
+  loadInto(fill(box, placeholder(2)), async () => {
+    const [body, people] = await Promise.all([
+      api.get(bookingPath(booking.id, "history")),
+      api.get("/api/v1/me/deputies"),
     ]);
-    const names = new Map(people.body.deputies.map((each) => [each.id, nameOf(each)]));
-    clear(box).append(
+    const names = new Map(people.deputies.map((each) => [each.id, nameOf(each)]));
+    return [
       el(
         "ol",
         { class: "steps" },
         body.items.map((step, at) => line(step, body.items[at - 1], names)),
       ),
-      seesCluster() ? receipt(booking, body.items) : "",
-    );
-  } catch (problem) {
-    clear(box).append(trouble(problem, () => showTimeline(booking, box)));
-  }
+      seesCluster() && receipt(booking, body.items),
+    ];
+  });
 }
 
 /** Build one timeline entry. `names` maps the ids of the user's deputies to their names. */
@@ -66,17 +64,13 @@ function receipt(booking, steps) {
   const place = steps.findLast((each) => each.revision)?.revision || booking.revision;
   const index = Number(place.split(".")[0]);
   const found = el("div", { role: "status" });
-  const check = el("button", {
-    type: "button",
-    class: "no-print",
-    text: translate("history.check"),
-    on: {
-      click: () =>
-        busy(check, async () => {
-          clear(found).append(await verdict(index));
-        }),
+  const check = button(
+    translate("history.check"),
+    async () => {
+      fill(found, await verdict(index));
     },
-  });
+    "no-print",
+  );
   return el(
     "div",
     { class: "receipt" },
@@ -99,21 +93,14 @@ function receipt(booking, steps) {
 /** Fetch the state digest at a log index from every node, and render whether the digests match. */
 async function verdict(index) {
   const all = origins();
-  const entries = await Promise.all(
-    all.map(async (base) => {
-      try {
-        return (
-          await apiRequest("GET", `/api/v1/cluster/receipts/${index}`, {
-            members: () => [base],
-            signed: false,
-          })
-        ).body;
-      } catch (problem) {
+  const fromNode = (base) =>
+    api
+      .get(`/api/v1/cluster/receipts/${index}`, {}, { members: () => [base], signed: false })
+      .catch((problem) => {
         if (!(problem instanceof Problem)) throw problem;
         return { problem };
-      }
-    }),
-  );
+      });
+  const entries = await Promise.all(all.map(fromNode));
   const digests = entries.filter((each) => each.digest);
   if (!digests.length)
     return el("p", {

@@ -3,38 +3,33 @@
 
 import { keepLanguage } from "../../lib/account_locale.js";
 import { logIn } from "../../lib/accounts.js";
-import { apiRequest } from "../../lib/api.js";
-import { labelled } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { go } from "../../lib/route.js";
 import { nameOf } from "../../lib/session.js";
-import { passwordField } from "../account/password.js";
-import { formCard } from "./form.js";
+import { formCard, newPasswordField } from "../account/password.js";
+import { field } from "../admin/forms.js";
 
 export function acceptCard(code, account) {
   const { login, email } = account;
-  const password = passwordField("new-password", { name: "new", minlength: 8, maxlength: 128 });
+  const password = newPasswordField();
   let isAccepted = false; // If the login fails, a retry must not accept the invitation again.
   return formCard(
     "join",
     translate("join.welcome", { name: nameOf(account) }),
     [
       el("p", { class: "quiet", text: translate(email ? "join.chooseWithEmail" : "join.choose", { email }) }),
-      labelled(
+      field(
         translate("app.login"),
         el("input", { name: "username", value: login, readonly: true, autocomplete: "username" }),
       ),
-      labelled(
-        translate("app.newPassword"),
-        password.field,
-        el("span", { class: "quiet", text: translate("account.rule") }),
-      ),
+      password.node,
     ],
     translate("join.start"),
     async () => {
       const body = { code, password: password.value() };
-      if (!isAccepted) await apiRequest("POST", "/api/v1/auth/invitation/accept", { body, signed: false });
+      if (!isAccepted) await api.post("/api/v1/auth/invitation/accept", body, { signed: false });
       isAccepted = true;
       await logIn(login, body.password);
       await keepLanguage();

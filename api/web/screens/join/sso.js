@@ -25,7 +25,7 @@ function show(container, { problem = "", provider = "", confirm = "", next = "" 
       "div",
       { class: "empty", role: "alert" },
       el("p", { text: translate(confirm ? "sso.confirm" : failure) }),
-      again ? el("p", { text: translate("sso.retrying") }) : null,
+      again && el("p", { text: translate("sso.retrying") }),
       el("a", {
         class: "button main",
         href: start ? `${start}?next=${encodeURIComponent(next)}` : "#/account?part=security",

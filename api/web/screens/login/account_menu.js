@@ -2,7 +2,7 @@
 
 import { logOut } from "../../lib/accounts.js";
 import { mayLeave, menu } from "../../lib/dialog.js";
-import { clear, el, icon } from "../../lib/dom.js";
+import { el, fill, icon } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { nameOf, user } from "../../lib/session.js";
 import { busy, toast } from "../../lib/ui.js";
@@ -15,7 +15,7 @@ export function accountMenu(entries, themeButton) {
       type: "button",
       class: "quiet",
       id: "account",
-      "aria-label": `${translate("app.account")}: ${nameOf(user())}`,
+      "aria-label": `${translate("account.title")}: ${nameOf(user())}`,
     },
     icon("user"),
     el("span", { id: "who", text: nameOf(user()) }),
@@ -42,7 +42,7 @@ export function accountMenu(entries, themeButton) {
   );
   const link = ([view, kind, drawing]) =>
     el("a", { class: `button quiet ${kind}`, href: `#/${view.path}` }, icon(drawing), translate(view.title));
-  return menu(button, panel, { onOpen: () => clear(own).append(...entries().map(link)) });
+  return menu(button, panel, { onOpen: () => fill(own, entries().map(link)) });
 }
 
 async function leave() {

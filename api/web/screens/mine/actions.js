@@ -1,26 +1,23 @@
 // Actions on a booking: check in, change desks, decline, cancel it or the rest of its series, and undo that.
 
-import { apiRequest } from "../../lib/api.js";
-import { confirmDialog, dialog } from "../../lib/dialog.js";
+import { ask, confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { placeName } from "../../lib/spaces.js";
+import { api, bookingPath, seriesPath, waitlistPath } from "../../lib/requests.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { confirmRefund } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
-import { scopeBody, scopesOf, seriesPath } from "../rooms/scope.js";
+import { scopeBody, scopesOf } from "../rooms/scope.js";
 import { checkedInHere, seriesKey } from "./data.js";
-import { slotsOf } from "./labels.js";
+import { placeName, slotsOf } from "./labels.js";
 
 /** Run a button's action, then reload the list even if the request was rejected. */
 export const act = (view, work) => work().finally(view.reload);
 
-export const path = (booking, what) => `/api/v1/bookings/${encodeURIComponent(booking.id)}/${what}`;
-
 export function checkIn(view, booking) {
   return act(view, async () => {
-    await apiRequest("POST", path(booking, "checkin"), { body: {} });
+    await api.post(bookingPath(booking.id, "checkin"), {});
     // Record the check-in locally: a booking made before check-in was required gets no check-in entry in its history.
     checkedInHere.add(booking.id);
     toast(translate("mine.checkInDone"));
@@ -30,19 +27,18 @@ export function checkIn(view, booking) {
 /** Move a booking whose seat is out of service to the best free seat at the same time, without prompting. */
 export function takeAnother(view, booking) {
   return act(view, async () => {
-    const asked = new URLSearchParams({
+    const { items } = await api.get("/api/v1/suggestions", {
       space_id: booking.space_id,
       date: dateOf(booking.starts_at),
       time: clock(booking.starts_at),
-      slots: String(slotsOf(booking) || 1),
+      slots: slotsOf(booking) || 1,
       booking_id: booking.id,
     });
-    const { items } = (await apiRequest("GET", `/api/v1/suggestions?${asked}`)).body;
     if (!items.length) {
       toast(translate("mine.noOther"), { kind: "bad" });
       return;
     }
-    const { body } = await apiRequest("POST", path(booking, "move"), { body: { seat_id: items[0].seat_id } });
+    const body = await api.post(bookingPath(booking.id, "move"), { seat_id: items[0].seat_id });
     toast(translate("mine.moved", { what: placeName(body) }));
   });
 }
@@ -78,6 +74,7 @@ export const confirmMeeting = async (booking) =>
 
 export async function cancelBooking(view, booking) {
   const series = seriesOf(view, booking);
+  /** @type {any} */
   let scope = "one";
   if (series) {
     const rest = ["rest", translate("mine.thisAndLater", { count: series.later + 1 })];
@@ -94,32 +91,19 @@ export async function cancelBooking(view, booking) {
 
 /**
  * Ask the user which dates of a series an action applies to. `scopes` lists the options as [scope, text]. Resolve with
- * the chosen scope, or with "" if dismissed.
+ * the chosen scope, or with undefined if dismissed.
  */
-function promptForScope(title, booking, scopes) {
-  return new Promise((resolve) => {
-    let choice = "";
-    const actions = scopes.toReversed().map(([scope, text]) => ({
-      text,
-      kind: "danger",
-      act: () => {
-        choice = scope;
-      },
-    }));
-    dialog({
-      title,
-      over: true,
-      content: el("p", { text: placeName(booking) }),
-      actions: [{ text: translate("mine.keep") }, ...actions],
-    }).addEventListener("close", () => resolve(choice));
-  });
-}
+const promptForScope = (title, booking, scopes) =>
+  ask(title, el("p", { text: placeName(booking) }), [
+    [undefined, translate("mine.keep")],
+    ...scopes.toReversed().map((scope) => [...scope, "danger"]),
+  ]);
 
 function cancelOne(view, booking) {
   return act(view, async () => {
     const refund = await confirmRefund(booking);
     if (refund === null) return;
-    const { body } = await apiRequest("POST", path(booking, "cancel"), { body: {} });
+    const body = await api.post(bookingPath(booking.id, "cancel"), {});
     toast(`${translate("mine.cancelled", { what: placeName(body) })} ${refund}`.trim(), {
       actions: [undoOf(body, view.reload)],
     });
@@ -127,31 +111,36 @@ function cancelOne(view, booking) {
 }
 
 /**
- * Return a toast's Undo action for a cancelled booking. The server restores the same booking, with its
- * title, attendees and charge. `changed` is called afterwards, also if the seat has been taken meanwhile.
+ * Return a toast's Undo action, which takes a change of `booking` back by the request `send()`, and reports that with
+ * the text `told`. By default it restores a cancelled booking, with its title, attendees and charge. `changed` is called
+ * afterwards, also if the booking's earlier place has been taken meanwhile.
  */
-export const undoOf = (booking, changed) => ({
-  text: translate("mine.takeBack"),
-  act: () => restore(booking, changed),
-});
-
-async function restore(booking, changed) {
+export function undoOf(
+  booking,
+  changed,
+  told = "mine.takenAgain",
+  send = () => api.post(bookingPath(booking.id, "restore"), {}),
+) {
   const what = placeName(booking);
-  try {
-    await apiRequest("POST", path(booking, "restore"), { body: {} });
-    toast(translate("mine.takenAgain", { what }));
-  } catch (problem) {
-    const text =
-      problem.code === "seat-taken" ? translate("mine.goneMeanwhile", { what }) : problemText(problem);
-    toast(text, { kind: "bad" });
-  }
-  await changed();
+  const act = async () => {
+    try {
+      await send();
+      toast(translate(told, { what }));
+    } catch (problem) {
+      const text =
+        problem.code === "seat-taken" ? translate("mine.goneMeanwhile", { what }) : problemText(problem);
+      toast(text, { kind: "bad" });
+    }
+    await changed();
+  };
+  return { text: translate("mine.takeBack"), act };
 }
 
 export async function decline(view, booking) {
   const { length: count } = view.data.bookings.filter(
     (other) => seriesKey(view.data, other) === seriesKey(view.data, booking),
   );
+  /** @type {any} */
   const scope =
     count > 1
       ? await promptForScope(
@@ -165,21 +154,31 @@ export async function decline(view, booking) {
         });
   if (!scope) return;
   await act(view, async () => {
-    await apiRequest("POST", path(booking, "attendees/decline"), {
-      body: scope === "all" ? { series: true } : {},
-    });
+    await api.post(bookingPath(booking.id, "attendees/decline"), scope === "all" ? { series: true } : {});
     toast(translate("rooms.declineDone"));
   });
 }
 
-function cancelRest(view, series, from) {
-  return act(view, async () => {
-    const { body } = await apiRequest("POST", `${seriesPath(series)}/cancel`, { body: from });
-    const kept = body.kept.length;
-    toast(
-      translate("mine.cancelledMany", { count: body.cancelled.length }) +
-        (kept ? ` ${translate("mine.kept", { count: kept })}` : ""),
-      { kind: kept ? "bad" : "ok" },
-    );
-  });
+const cancelRest = (view, series, from) =>
+  act(view, () => api.post(seriesPath(series.id, "cancel"), from).then(reportCancelled));
+
+/** Say how many bookings a request has cancelled, and for how many it came too late. */
+export function reportCancelled({ cancelled, kept: { length: kept } }) {
+  toast(
+    translate("mine.cancelledMany", { count: cancelled.length }) +
+      (kept ? ` ${translate("mine.kept", { count: kept })}` : ""),
+    { kind: kept ? "bad" : "ok" },
+  );
+}
+
+/** Cancel a series that was just booked, and resolve with its bookings. */
+export async function undoSeries(id) {
+  const { cancelled } = await api.post(seriesPath(id, "cancel"), {});
+  toast(translate("mine.cancelledMany", { count: cancelled.length }));
+  return cancelled;
+}
+
+export async function leaveWaitlist({ id }) {
+  await api.post(waitlistPath(id, "leave"), {});
+  toast(translate("book.left"));
 }

@@ -1,15 +1,16 @@
 // A member's actions on a booking, the same wherever it is shown: one button for the action that is due, and a menu.
 
-import { apiRequest } from "../../lib/api.js";
 import { saveFile } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
+import { api, bookingPath } from "../../lib/requests.js";
 import { rowActions } from "../../lib/row_actions.js";
 import { user } from "../../lib/session.js";
-import { placeName, spaceOf } from "../../lib/spaces.js";
+import { spaceOf } from "../../lib/spaces.js";
 import { dateOf } from "../../lib/time.js";
 import { editMeeting, roomOf } from "../rooms/attendees.js";
-import { act, cancelBooking, checkIn, comingDates, decline, path, seriesOf, takeAnother } from "./actions.js";
+import { act, cancelBooking, checkIn, comingDates, decline, seriesOf, takeAnother } from "./actions.js";
 import { checkInFrom, checkInUntil, loadMine } from "./data.js";
+import { placeName } from "./labels.js";
 import { openMove } from "./move.js";
 import { writeOn } from "./notes.js";
 import { extend, hasSlotsLeft, leaveEarly } from "./running.js";
@@ -81,6 +82,6 @@ export function bookingActions(booking, { changed, data, label }) {
 }
 
 async function saveCalendar(booking) {
-  const { body } = await apiRequest("GET", path(booking, "calendar"));
+  const body = await api.get(bookingPath(booking.id, "calendar"));
   saveFile(body, "text/calendar", `deskraft-${booking.seat_id}-${dateOf(booking.starts_at)}.ics`);
 }

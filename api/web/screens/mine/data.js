@@ -1,7 +1,8 @@
 // Loads the data for the "My bookings" screen, and caches it for offline use.
 
-import { apiRequest } from "../../lib/api.js";
-import { CHECK_IN_EARLY_MS, MAX_PAGE } from "../../lib/facts.js";
+import { CHECK_IN_EARLY_MS } from "../../lib/facts.js";
+import { allPages, noneYet } from "../../lib/pages.js";
+import { api, bookingPath } from "../../lib/requests.js";
 import { isRemembered } from "../../lib/session.js";
 import { isLive, spaceOf, spaces } from "../../lib/spaces.js";
 import { clock } from "../../lib/time.js";
@@ -19,23 +20,8 @@ export const OWN_EVENTS = [
 /** The bookings checked in on this page. A booking made before check-in was required has no check-in in its history. */
 export const checkedInHere = new Set();
 
-/** Fetch up to `maxPages` pages of a list and return {items, cut}, where `cut` is true if more pages remain. */
-export async function allPages(path, maxPages = MAX_PAGES) {
-  const items = [];
-  for (let cursor = null, page = 0; page < maxPages; page += 1) {
-    const { body } = await apiRequest(
-      "GET",
-      `${path}${path.includes("?") ? "&" : "?"}limit=${MAX_PAGE}${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ""}`,
-    );
-    items.push(...body.items);
-    cursor = body.next;
-    if (!cursor) return { items, cut: false };
-  }
-  return { items, cut: true };
-}
-
 /** Fetch the people for whom the user may book, as [{id, login}]. */
-export const represented = async () => (await apiRequest("GET", "/api/v1/me/deputies")).body.represents;
+export const represented = async () => (await api.get("/api/v1/me/deputies")).represents;
 
 /**
  * Fetch the upcoming bookings, series, waitlist entries and fixed desks of the user, or of the represented user with
@@ -43,17 +29,15 @@ export const represented = async () => (await apiRequest("GET", "/api/v1/me/depu
  * set of booking ids.
  */
 export async function loadMine(whose = "") {
-  const forWhom = whose && `user_id=${encodeURIComponent(whose)}`;
+  const forWhom = { user_id: whose };
   const [upcoming, series, waitlist, assignments] = await Promise.all([
-    allPages(`/api/v1/bookings?when=upcoming${forWhom && `&${forWhom}`}`),
-    allPages(`/api/v1/series?when=upcoming${forWhom && `&${forWhom}`}`),
-    apiRequest("GET", `/api/v1/waitlist${forWhom && `?${forWhom}`}`),
-    // Tolerate a 404: during a rolling upgrade, a node may not have this endpoint yet.
-    apiRequest("GET", `/api/v1/assignments${forWhom && `?${forWhom}`}`).catch((problem) => {
-      if (problem.status !== 404) throw problem;
-    }),
+    allPages("/api/v1/bookings", { when: "upcoming", ...forWhom }, MAX_PAGES),
+    allPages("/api/v1/series", { when: "upcoming", ...forWhom }, MAX_PAGES),
+    api.get("/api/v1/waitlist", forWhom),
+
+    api.get("/api/v1/assignments", forWhom).catch(noneYet),
   ]);
-  const places = [...upcoming.items, ...waitlist.body.items, ...(assignments?.body.items ?? [])];
+  const places = [...upcoming.items, ...waitlist.items, ...assignments.items];
   await spaces(places.map((each) => each.space_id));
   const bookings = upcoming.items
     .filter(isLive)
@@ -63,12 +47,12 @@ export async function loadMine(whose = "") {
     );
   const data = {
     bookings,
-    assignments: assignments?.body.items ?? [],
+    assignments: assignments.items,
     cut: upcoming.cut,
     series: new Map(),
     checkedIn: new Set(checkedInHere),
     // Promoted waitlist entries are left out, because they appear as bookings.
-    waiting: waitlist.body.items.filter((each) => each.status !== "promoted"),
+    waiting: waitlist.items.filter((each) => each.status !== "promoted"),
   };
   for (const record of series.items) for (const id of record.booking_ids) data.series.set(id, { record });
   await addCheckIns(data);
@@ -110,7 +94,7 @@ async function addCheckIns(data) {
 
 /** Return whether a booking's history contains a check-in since its start time last changed. */
 export async function isCheckedIn(id) {
-  const { body } = await apiRequest("GET", `/api/v1/bookings/${encodeURIComponent(id)}/history`);
+  const body = await api.get(bookingPath(id, "history"));
   const steps = body.items;
   const moved = steps.findLastIndex(
     (step, at) => step.kind === "moved" && step.starts_at !== steps[at - 1]?.starts_at,

@@ -1,9 +1,9 @@
 // Helpers that format a booking's day, duration and time zone.
 
 import { el } from "../../lib/dom.js";
-import { locale, translate } from "../../lib/i18n.js";
-import { spaceOf } from "../../lib/spaces.js";
-import { dateOf, daysAfter, today } from "../../lib/time.js";
+import { translate } from "../../lib/i18n.js";
+import { inZone, labelOf, spaceOf } from "../../lib/spaces.js";
+import { dateOf, dayName, daysAfter, inWords, spanName, today } from "../../lib/time.js";
 
 /** Return the time zone in which a booking or waitlist entry is displayed. */
 export const zoneOf = (place) => place.timezone || spaceOf(place.space_id)?.timezone || "UTC";
@@ -11,16 +11,12 @@ export const zoneOf = (place) => place.timezone || spaceOf(place.space_id)?.time
 /** Build a day heading such as "Tuesday, 1 December", marked as today or tomorrow according to the booking's time zone. */
 export function dayTitle(place) {
   const [date, now] = [dateOf(place.starts_at), today(zoneOf(place))];
-  /** @type {Intl.DateTimeFormatOptions} */
-  const fields = {
+  const name = inWords(date, {
     weekday: "long",
     day: "numeric",
     month: "long",
-    ...(date.slice(0, 4) === now.slice(0, 4) ? {} : { year: "numeric" }),
-  };
-  const name = new Intl.DateTimeFormat(locale(), { ...fields, timeZone: "UTC" }).format(
-    new Date(`${date}T00:00Z`),
-  );
+    ...(date.slice(0, 4) !== now.slice(0, 4) && { year: "numeric" }),
+  });
   const near = date === now ? "parts.today" : date === daysAfter(now, 1) ? "parts.tomorrow" : null;
   return [
     el("span", { text: name[0].toUpperCase() + name.slice(1) }),
@@ -32,4 +28,17 @@ export function dayTitle(place) {
 export function slotsOf({ space_id: id, starts_at: from, ends_at: to }) {
   const slots = (Date.parse(to) - Date.parse(from)) / 60_000 / (spaceOf(id)?.slot_minutes || 1);
   return spaceOf(id) && Number.isInteger(slots) ? slots : 0;
+}
+
+/**
+ * Format a seat and time range, such as "A3, Dec 1, 2026, 10:00–12:00 (Moscow, UTC+3)". Accepts any object with
+ * space_id, seat_id, starts_at and ends_at: a booking, a suggested alternative or an event's data.
+ */
+export function placeName(
+  { space_id: spaceId, seat_id: seatId, seat_label: label = "", starts_at: from, ends_at: to },
+  dayStyle = "medium",
+) {
+  const zone = spaceOf(spaceId)?.timezone || "UTC";
+  const [begin, end] = [from, to].map((each) => inZone(each, zone));
+  return `${seatId ? labelOf(spaceId, seatId) : label}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
 }

@@ -5,17 +5,18 @@
 // moves the booking atomically, and only if it has not changed since it was displayed (If-Match). Undoing is another
 // move.
 
-import { apiRequest } from "../../lib/api.js";
-import { labelled, placeholder } from "../../lib/components.js";
+import { placeholder } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
-import { clear, el, find } from "../../lib/dom.js";
+import { choice, clear, el, fill, find } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { dateInput } from "../../lib/pickers.js";
+import { api, bookingPath, seriesPath } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
-import { placeName, spaceOf } from "../../lib/spaces.js";
+import { spaceOf } from "../../lib/spaces.js";
 import {
   clock,
+  DAY_MS,
   dateOf,
   daysAfter,
   durationName,
@@ -24,17 +25,18 @@ import {
   timeName,
   today,
 } from "../../lib/time.js";
-import { busy, problemText, toast } from "../../lib/ui.js";
+import { button, problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
+import { field } from "../admin/forms.js";
 import { readSlots } from "../book/day.js";
 import { statesFor, suits, TIME_LIMITS } from "../book/moving.js";
 import { costLine, isWithin, unpayableSeats } from "../passes/cost.js";
 import { roomOf } from "../rooms/attendees.js";
-import { scopeBody, scopeField, seriesPath } from "../rooms/scope.js";
-import { slotsOf } from "./labels.js";
+import { scopeBody, scopeField } from "../rooms/scope.js";
+import { undoOf } from "./actions.js";
+import { placeName, slotsOf } from "./labels.js";
 import { sendSeries } from "./series.js";
 
-const DAY_MS = 86_400_000;
 const MAX_SLOTS = 12; // The longest duration offered, in slots. A longer booking can also keep its current length.
 
 /**
@@ -67,24 +69,15 @@ export function openMove(booking, done, series = null) {
   const lengths = [...new Set([...Array(MAX_SLOTS).keys()].map((each) => each + 1).concat(form.slots))].sort(
     (one, other) => one - other,
   );
-  const length = el(
-    "select",
-    {
-      on: {
-        change: () => {
-          form.slots = Number(length.value);
-          if (form.page) drawChoices(form);
-          loadDay(form); // The price and the dates that the booking reaches depend on the length.
-        },
-      },
-    },
-    lengths.map((each) =>
-      el("option", {
-        value: each,
-        selected: each === form.slots,
-        text: durationName(each * space.slot_minutes),
-      }),
-    ),
+  const change = () => {
+    form.slots = Number(length.value);
+    if (form.page) drawChoices(form);
+    loadDay(form); // The price and the dates that the booking reaches depend on the length.
+  };
+  const length = choice(
+    lengths.map((each) => [each, durationName(each * space.slot_minutes)]),
+    form.slots,
+    { on: { change } },
   );
   form.scope = series ? scopeField(series, "one") : null;
   form.scope?.node.addEventListener("change", () => loadDay(form));
@@ -100,8 +93,8 @@ export function openMove(booking, done, series = null) {
       "div",
       { class: "row" },
       form.scope?.node,
-      labelled(translate("mine.date"), form.date),
-      labelled(translate("mine.length"), length),
+      field(translate("mine.date"), form.date),
+      field(translate("mine.length"), length),
     ),
     form.notice,
     form.choices,
@@ -113,7 +106,7 @@ export function openMove(booking, done, series = null) {
     content,
     actions: [
       { text: translate("mine.stay") },
-      { text: translate("mine.moveDo"), kind: "main", act: () => move(form) },
+      { text: translate("mine.move"), kind: "main", act: () => move(form) },
     ],
   });
   form.confirm = opened.querySelector("footer .main");
@@ -148,7 +141,7 @@ function loadDay(form) {
 }
 
 function showMessage(form, text, ...more) {
-  clear(form.notice).append(el("p", { class: "problem", text }), ...more);
+  fill(form.notice, el("p", { class: "problem", text }), more);
 }
 
 /** Return the seats that are available for the chosen length, starting at slot `at`. */
@@ -202,7 +195,7 @@ function drawChoices(form) {
     );
   else if (!free.length)
     form.choices.append(
-      el("p", { class: "quiet", text: translate(page.slots.length ? "mine.noneFree" : "mine.closedDay") }),
+      el("p", { class: "quiet", text: translate(page.slots.length ? "mine.noneFree" : "book.shut") }),
     );
   if (free.length) {
     form.choices.append(
@@ -226,7 +219,7 @@ function drawChoices(form) {
         ? ""
         : chips(
             "move-seat",
-            translate(roomOf(form.booking) ? "rooms.room" : "mine.seat"),
+            translate(roomOf(form.booking) ? "rooms.room" : "book.seat"),
             seats.map((each) => ({ value: each.id, text: each.label })),
             form.seat,
             (value) => {
@@ -249,11 +242,9 @@ function slotName(page, { starts_at: start }) {
   return timeName(start) + (changes ? ` ${offsetOf(start)}` : "");
 }
 
-function chips(name, legend, choices, chosen, onChoose) {
-  /** @type {any} */
-  const at = document.activeElement;
-  const held = at?.name === name; // If this radio group had the focus, restore it after the redraw.
-  const box = el(
+/** Build a radio group that looks like chips. `choices` is [{value, text, off}]. */
+export const picks = (name, legend, choices, chosen) =>
+  el(
     "fieldset",
     { class: "picks" },
     el("legend", { text: legend }),
@@ -261,18 +252,18 @@ function chips(name, legend, choices, chosen, onChoose) {
       el(
         "label",
         {},
-        el("input", {
-          type: "radio",
-          name,
-          value,
-          checked: value === chosen,
-          disabled: off,
-          on: { change: () => onChoose(value) },
-        }),
+        el("input", { type: "radio", name, value, checked: value === chosen, disabled: off }),
         el("span", { text }),
       ),
     ),
   );
+
+function chips(name, legend, choices, chosen, onChoose) {
+  /** @type {any} */
+  const at = document.activeElement;
+  const held = at?.name === name; // If this radio group had the focus, restore it after the redraw.
+  const box = picks(name, legend, choices, chosen);
+  box.addEventListener("change", (/** @type {any} */ { target }) => onChoose(target.value));
   if (held) requestAnimationFrame(() => find(box, "input:checked")?.focus());
   return box;
 }
@@ -313,18 +304,18 @@ async function move(form) {
   const place = chosen(form);
   try {
     if (isRepeated(form)) return await moveSeries(form, place, form.scope.read());
-    const { body } = await apiRequest("POST", movePath(booking), {
-      body: { seat_id: place.seat_id, starts_at: place.starts_at, slots: form.slots },
-      etag: `"${booking.revision}"`,
-    });
-    const slots = slotsOf(booking);
-    const actions = slots
-      ? [{ text: translate("mine.takeBack"), act: () => moveBack(booking, slots, body, done) }]
-      : [];
+    const body = await api.post(
+      bookingPath(booking.id, "move"),
+      { seat_id: place.seat_id, starts_at: place.starts_at, slots: form.slots },
+      { etag: `"${booking.revision}"` },
+    );
+    const actions = slotsOf(booking) ? [undoOfMove(booking, body, done)] : [];
     if (form.series && !roomOf(booking))
       actions.push({
         text: translate("mine.laterToo", { count: form.series.later }),
-        act: () => busy(null, () => moveSeries(form, body, "rest")),
+        act: async () => {
+          await moveSeries(form, body, "rest");
+        },
       });
     toast(translate("mine.moved", { what: placeName(body) }), { actions });
     done();
@@ -346,11 +337,11 @@ async function move(form) {
 /** Move the series' dates within `scope` as `booking` moves to `moved`. Resolve with false if the user goes back. */
 async function moveSeries({ booking, series, slots, done }, moved, scope) {
   const fromFirst = scope === "all" && series.earlier > 0;
-  const path = `${seriesPath(series)}/move`;
+  const path = seriesPath(series.id, "move");
   let date = dateOf(moved.starts_at) === dateOf(booking.starts_at) ? undefined : dateOf(moved.starts_at);
   if (date && fromFirst) {
     // The request names the first date's new day. Count by the days of the rule, because either date may be an exception.
-    const { items } = (await apiRequest("POST", `${path}/preview`, { body: { slots } })).body;
+    const { items } = await api.post(`${path}/preview`, { slots });
     const own = items.find((item) => item.booking_id === booking.id) ?? items[0];
     date = daysAfter(date, (Date.parse(items[0].date) - Date.parse(own.date)) / DAY_MS);
   }
@@ -377,30 +368,12 @@ function offer(form, place) {
     clear(form.notice);
     loadDay(form);
   };
-  return el("button", {
-    type: "button",
-    text: `${label} · ${hoursName(place.starts_at, place.ends_at)}`,
-    on: { click: choose },
-  });
+  return button(`${label} · ${hoursName(place.starts_at, place.ends_at)}`, choose);
 }
 
-/** Undo a move by restoring the booking's previous seat, start and number of slots. `moved` is the booking's current state. */
-async function moveBack({ id, seat_id, starts_at, ends_at, space_id }, slots, moved, done) {
-  try {
-    const { body } = await apiRequest("POST", movePath({ id }), {
-      body: { seat_id, starts_at, slots },
-      etag: `"${moved.revision}"`,
-    });
-    toast(translate("mine.movedBack", { what: placeName(body) }));
-  } catch (problem) {
-    toast(
-      problem.code === "seat-taken"
-        ? translate("mine.goneMeanwhile", { what: placeName({ seat_id, starts_at, ends_at, space_id }) })
-        : problemText(problem),
-      { kind: "bad" },
-    );
-  }
-  done();
+/** Return the Undo action that restores a booking's seat, start and number of slots. `moved` is the booking's current state. */
+function undoOfMove(before, moved, done) {
+  const place = { seat_id: before.seat_id, starts_at: before.starts_at, slots: slotsOf(before) };
+  const send = () => api.post(bookingPath(before.id, "move"), place, { etag: `"${moved.revision}"` });
+  return undoOf(before, done, "mine.movedBack", send);
 }
-
-const movePath = (booking) => `/api/v1/bookings/${encodeURIComponent(booking.id)}/move`;

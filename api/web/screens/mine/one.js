@@ -1,11 +1,11 @@
 // The screen at a booking's own address, #/booking?id=…, to which emails and notifications lead.
 
-import { apiRequest } from "../../lib/api.js";
-import { pageHead, placeholder } from "../../lib/components.js";
-import { el } from "../../lib/dom.js";
+import { itemList, linkButton, pageHead, placeholder } from "../../lib/components.js";
+import { el, fill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
+import { api, bookingPath } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { keepingFocus } from "../../lib/row_actions.js";
 import { empty } from "../../lib/ui.js";
@@ -19,7 +19,7 @@ async function read(id) {
   const listed = data.bookings.find((booking) => booking.id === id);
   if (listed || !id) return { data, booking: listed };
   try {
-    return { data, booking: (await apiRequest("GET", `/api/v1/bookings/${encodeURIComponent(id)}`)).body };
+    return { data, booking: await api.get(bookingPath(id)) };
   } catch (problem) {
     if (problem.status === 404) return { data };
     throw problem;
@@ -28,7 +28,7 @@ async function read(id) {
 
 async function show(container, { id }) {
   const body = el("div", { class: "mine" }, placeholder(1));
-  const all = el("a", { class: "button quiet", href: hash("mine"), text: translate("mine.all") });
+  const all = linkButton(translate("mine.all"), hash("mine"), "quiet");
   container.append(pageHead(translate("mine.one"), all), body);
   const content = ({ data, booking }) =>
     booking
@@ -36,12 +36,12 @@ async function show(container, { id }) {
           "section",
           {},
           el("h2", {}, dayTitle(booking)),
-          el("ul", { class: "items" }, bookingRow({ data, reload: live.load }, booking)),
+          itemList(bookingRow({ data, reload: live.load }, booking)),
         )
       : empty(translate("mine.notFound"));
   const live = new LiveData(body, {
     read: () => read(id),
-    draw: (found) => keepingFocus(body, () => body.replaceChildren(content(found))),
+    draw: (found) => keepingFocus(body, () => fill(body, content(found))),
     everyMinute: "draw",
   });
   live.until(followOwn(OWN_EVENTS, live.soon));

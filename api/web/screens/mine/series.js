@@ -1,21 +1,19 @@
 // Books, moves and extends a series after a preview of its dates, in which the user resolves each clash.
 
-import { apiRequest } from "../../lib/api.js";
+import { ValidationError } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { choice, el } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
+import { api, seriesPath } from "../../lib/requests.js";
 import { labelOf } from "../../lib/spaces.js";
 import { dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { refusalText, toast } from "../../lib/ui.js";
-import { choice, field, form, ValidationError } from "../admin/forms.js";
-import { seriesPath } from "../rooms/scope.js";
+import { field, form } from "../admin/forms.js";
 
 const HALF_YEAR = 182; // The default extension, in days.
 const MAX_NAMED = 3; // The report of a request names at most this many failed dates.
-
-const post = async (path, body) => (await apiRequest("POST", path, { body })).body;
 
 /** Build one date's row. `exception()` returns the request's entry for the date, or null if it needs none. */
 function dateRow(item, before, spaceId) {
@@ -56,7 +54,7 @@ function dateRow(item, before, spaceId) {
  * or with null if the user goes back.
  */
 export async function previewSeries(path, body, spaceId) {
-  const { items } = await post(`${path}/preview`, body);
+  const { items } = await api.post(`${path}/preview`, body);
   const rows = items.map((item, at) => dateRow(item, items[at - 1], spaceId));
   const clashes = items.filter(({ code }) => code !== "ok").length;
   const list = el(
@@ -68,8 +66,8 @@ export async function previewSeries(path, body, spaceId) {
     translate(clashes ? "series.clashes" : "series.allFree", { clashes, all: items.length }),
     {
       title: translate("series.preview"),
-      confirm: translate(items[0].booking_id ? "mine.moveDo" : "book.confirm"),
-      refuse: translate("series.back"),
+      confirm: translate(items[0].booking_id ? "mine.move" : "book.confirm"),
+      refuse: translate("admin.back"),
       content: list,
     },
   );
@@ -81,7 +79,7 @@ export async function previewSeries(path, body, spaceId) {
 export async function sendSeries(path, body, spaceId) {
   const exceptions = await previewSeries(path, body, spaceId);
   if (!exceptions) return null;
-  const answer = await post(path, { ...body, exceptions });
+  const answer = await api.post(path, { ...body, exceptions });
   const { text, kind } = seriesReport(answer, path.endsWith("/move") ? "moved" : "booked");
   toast(text, { kind });
   return answer;
@@ -116,7 +114,7 @@ export function extendSeries(series, coming) {
     ],
     send: translate("series.show"),
     work: () =>
-      sendSeries(`${seriesPath(series)}/extend`, { until: until.value }, last.space_id).catch((problem) => {
+      sendSeries(seriesPath(series.id, "extend"), { until: until.value }, last.space_id).catch((problem) => {
         throw problem.body?.errors?.[0]?.pointer === "/until" ? new ValidationError(hint) : problem;
       }),
   });

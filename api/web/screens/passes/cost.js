@@ -1,12 +1,13 @@
 // Pass information for other screens: a booking's cost before it is confirmed, and a link to the user's balance.
 
-import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
+import { policyOf } from "../../lib/policies.js";
+import { api, spacePath } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
-import { policyOf, spaceOf, spaces } from "../../lib/spaces.js";
+import { spaceOf, spaces } from "../../lib/spaces.js";
 import { amountText } from "./parts.js";
 
 // Refetches the newest cost line, which is the only one in view.
@@ -31,11 +32,7 @@ function costText({ unit, amount, balance, affordable }, repeats) {
   return translate(amount ? "passes.cost.paid" : "passes.cost.covered", values);
 }
 
-async function costOf(spaceId, place) {
-  const query = new URLSearchParams(Object.entries(place).filter(([, value]) => value));
-  const path = `/api/v1/spaces/${encodeURIComponent(spaceId)}/cost?${query}`;
-  return (await apiRequest("GET", path).catch(() => null))?.body;
-}
+const costOf = (spaceId, place) => api.get(spacePath(spaceId, "cost"), place).catch(() => null);
 
 /**
  * Return the ids of the seats to which a booking of `slots` slots cannot move because the passes would not cover it.
@@ -84,7 +81,7 @@ export function costLine(spaceId) {
     node.textContent = cost ? costText(cost, repeats) : "\u00a0";
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
   }
-  return { node, update: update };
+  return { node, update };
 }
 
 /** Return a suffix for "21 of 38 desks free" if some of the free `rows` require a pass that the user lacks, otherwise "". */
@@ -107,8 +104,7 @@ export function passesLink() {
   });
   const update = async () => {
     node.hidden = !(
-      (await spaces([])).some(requiresPasses) ||
-      (await apiRequest("GET", "/api/v1/me/passes?limit=1")).body.balances.length
+      (await spaces([])).some(requiresPasses) || (await api.get("/api/v1/me/passes?limit=1")).balances.length
     );
   };
   // Ignore errors, because the screen already reports a failure to load.

@@ -1,13 +1,13 @@
 // Tables of pass balances and ledger entries, shared by the member and staff screens.
 
-import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
-import { labelOf, spaceOf } from "../../lib/spaces.js";
+import { labelOf, spaceName } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { dayName, durationName, localMoment } from "../../lib/time.js";
-import { busy, toast } from "../../lib/ui.js";
+import { button, toast } from "../../lib/ui.js";
 
 /** Format an amount of passes, such as "3 desk days" or "1 h 30 min of room time". */
 export const amountText = (amount, unit) =>
@@ -65,7 +65,7 @@ export const balanceTable = (rows, { named = false, actions = false } = {}) =>
 function lineTitle(line) {
   const isMove = line.cause === "moved";
   const [kind, cause] = [`passes.${isMove ? "moved" : "kind"}.${line.kind}`, `passes.cause.${line.cause}`];
-  const space = line.space_id && (spaceOf(line.space_id)?.name ?? line.space_id);
+  const space = line.space_id && spaceName(line.space_id);
   const subject = [space, line.date && dayName(line.date), line.reason].filter(Boolean).join(", ");
   const title = (knows(kind) ? translate(kind) : line.kind) + (knows(cause) ? ` (${translate(cause)})` : "");
   return subject ? `${title}: ${subject}` : title;
@@ -106,27 +106,27 @@ export function ledgerSection(path, page, key, named) {
  */
 export function pagedSection(title, table, path, firstNext, rowsOf) {
   let next = firstNext;
-  const more = el("button", { type: "button", class: "quiet", text: translate("admin.more"), hidden: !next });
+  const showMore = async () => {
+    const body = await api.get(`${path}${path.includes("?") ? "&" : "?"}cursor=${next}`);
+    table.querySelector("tbody").append(...rowsOf(body));
+    ({ next } = body);
+    more.hidden = !next;
+    if (!next) section.focus({ preventScroll: true });
+  };
+  const more = button(translate("admin.more"), showMore, "quiet", { hidden: !next });
   const section = el("section", { tabindex: -1 }, el("h2", { text: title }), table, more);
-  more.addEventListener("click", () =>
-    busy(more, async () => {
-      const { body } = await apiRequest("GET", `${path}${path.includes("?") ? "&" : "?"}cursor=${next}`);
-      table.querySelector("tbody").append(...rowsOf(body));
-      ({ next } = body);
-      more.hidden = !next;
-      if (!next) section.focus({ preventScroll: true });
-    }),
-  );
   return section;
 }
 
-/** Return the comma-separated names of the users, groups, zones or seats in the API warnings with this code. */
-function subjectsOf(warnings, code) {
+/** Return the comma-separated names of the users, groups, zones or seats that API warnings name as exempt from passes. */
+function exemptNames(warnings) {
   const subject = (warning) =>
     holderText(warning) ||
     warning.zone ||
     (warning.seat_id ? labelOf(warning.space_id, warning.seat_id) : translate("passes.allMembers"));
-  return [...new Set(warnings.filter((warning) => warning.code === code).map(subject))].join(", ");
+  return [
+    ...new Set(warnings.filter((warning) => warning.code === "books-without-passes").map(subject)),
+  ].join(", ");
 }
 
 /**
@@ -134,13 +134,13 @@ function subjectsOf(warnings, code) {
  * exemptions.
  */
 export function exemptNote(warnings = [], spaceName = "") {
-  const names = subjectsOf(warnings, "books-without-passes");
+  const names = exemptNames(warnings);
   const text = [spaceName, translate("passes.exempt", { names })].filter(Boolean).join(" · ");
   return names ? el("p", { class: "warn", data: { exempt: "" }, text }) : null;
 }
 
 /** Show a toast if the response to a change warns that some users can book without passes. */
 export function showWarnings(response) {
-  const names = subjectsOf(response?.warnings ?? [], "books-without-passes");
+  const names = exemptNames(response.warnings ?? []);
   if (names) toast(translate("passes.exempt", { names }));
 }

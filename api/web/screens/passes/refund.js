@@ -1,9 +1,10 @@
 // Previews of the passes that are refunded for cancelling a booking or leaving early.
 
-import { apiRequest } from "../../lib/api.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { translate } from "../../lib/i18n.js";
-import { placeName, spaceOf } from "../../lib/spaces.js";
+import { api, bookingPath } from "../../lib/requests.js";
+import { spaceOf } from "../../lib/spaces.js";
+import { placeName } from "../mine/labels.js";
 import { requiresPasses } from "./cost.js";
 import { amountText } from "./parts.js";
 
@@ -11,8 +12,7 @@ import { amountText } from "./parts.js";
 async function previewOf(booking) {
   const space = spaceOf(booking.space_id);
   if (!space || !requiresPasses(space)) return null;
-  const path = `/api/v1/bookings/${encodeURIComponent(booking.id)}/refund`;
-  const preview = (await apiRequest("GET", path).catch(() => null))?.body;
+  const preview = await api.get(bookingPath(booking.id, "refund")).catch(() => null);
   return preview?.unit ? preview : null;
 }
 

@@ -1,18 +1,17 @@
 // The staff screen for passes: all balances, the ledger, grants, corrections and exports.
 
-import { apiRequest } from "../../lib/api.js";
-import { pageHead } from "../../lib/components.js";
-import { delimiter } from "../../lib/csv.js";
-import { el } from "../../lib/dom.js";
-import { saveFile } from "../../lib/download.js";
+import { linkButton, load, pageHead, ValidationError } from "../../lib/components.js";
+import { choice, el, fill } from "../../lib/dom.js";
+import { saveExport } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
+import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { rowActions } from "../../lib/row_actions.js";
-import { user } from "../../lib/session.js";
+import { isAdmin } from "../../lib/session.js";
 import { spaces } from "../../lib/spaces.js";
-import { empty, toast } from "../../lib/ui.js";
-import { button, choice, field, fill, form, load, ValidationError } from "../admin/forms.js";
+import { button, empty, toast } from "../../lib/ui.js";
+import { field, form, textInput } from "../admin/forms.js";
 import { personPicker } from "../desk/person_picker.js";
 import { requiresPasses } from "./cost.js";
 import {
@@ -29,8 +28,7 @@ const ALL = "/api/v1/admin/passes";
 
 const amountInput = () =>
   el("input", { type: "number", name: "amount", required: true, min: 0, max: 100_000, step: "any" });
-const reasonInput = (required) =>
-  el("input", { name: "reason", maxlength: 200, required, autocomplete: "off" });
+const reasonInput = (required) => textInput("reason", { required });
 
 function amountOf(input, unit) {
   const amount = input.valueAsNumber;
@@ -39,17 +37,12 @@ function amountOf(input, unit) {
   return amount;
 }
 
-async function memberId(picker) {
-  const found = await picker.read();
-  return "id" in found ? found.id : "";
-}
-
 /**
  * Return the groups offered as recipients of passes: all groups for an administrator, and for staff those that appear
  * in `balances`.
  */
 async function knownGroups(balances) {
-  if (user()?.role === "admin") return (await apiRequest("GET", "/api/v1/admin/groups")).body.items;
+  if (isAdmin()) return (await api.get("/api/v1/admin/groups")).items;
   return [...new Map(balances.filter((each) => each.group).map(({ group }) => [group.id, group])).values()];
 }
 
@@ -75,7 +68,7 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
   ];
   return form({
     title: translate("passes.grant"),
-    send: translate("passes.grant"),
+
     content: [
       groups.length > 0 && field(translate("passes.for"), holder),
       !member && person,
@@ -91,13 +84,9 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
     work: async () => {
       const whose = holder.value
         ? { group_id: holder.value }
-        : { user_id: member?.id ?? (await memberId(picker)) };
+        : { user_id: member?.id ?? (await picker.read()).id };
       const terms = { unit: unit.value, amount: amountOf(amount, unit.value), reason: reason.value };
-      return (
-        await apiRequest("POST", ALL, {
-          body: { ...whose, ...terms, valid_until: validUntil.value || undefined },
-        })
-      ).body;
+      return await api.post(ALL, { ...whose, ...terms, valid_until: validUntil.value || undefined });
     },
   });
 }
@@ -107,7 +96,7 @@ export function correct(balance) {
   const sign = choice(
     [
       ["-1", translate("passes.take")],
-      ["1", translate("passes.add")],
+      ["1", translate("admin.add")],
     ],
     "-1",
     { name: "sign" },
@@ -124,7 +113,7 @@ export function correct(balance) {
         field(translate("passes.change"), sign),
         field(translate(`passes.unit.${unit}`), amount),
       ),
-      field(translate("passes.reason"), reason, translate("passes.reasonHint")),
+      field(translate("admin.reason"), reason, translate("passes.reasonHint")),
     ],
     work: async () => {
       const whose = group ? { group_id: group.id } : { user_id: balance.user.id };
@@ -134,25 +123,15 @@ export function correct(balance) {
         amount: Number(sign.value) * amountOf(amount, unit),
         reason: reason.value,
       };
-      return (await apiRequest("POST", `${ALL}/corrections`, { body })).body;
+      return await api.post(`${ALL}/corrections`, body);
     },
   });
 }
 
-async function save(path, name, format, filter) {
-  const query = new URLSearchParams({ ...filter, format, delimiter: delimiter() });
-  const { body } = await apiRequest("GET", `${path}?${query}`, { slow: true });
-  saveFile(body, format === "csv" ? "text/csv" : body.type, `${name}.${format}`);
-}
-
 /** Build a note for each space that requires passes, listing who is exempt. Only administrators get these notes. */
 async function exemptNotes(all) {
-  const paying = user()?.role === "admin" ? all.filter(requiresPasses) : [];
-  const note = async ({ id, name }) =>
-    exemptNote(
-      (await apiRequest("GET", `/api/v1/admin/spaces/${encodeURIComponent(id)}`)).body.warnings,
-      name,
-    );
+  const paying = isAdmin() ? all.filter(requiresPasses) : [];
+  const note = async ({ id, name }) => exemptNote((await api.get(adminPath("spaces", id))).warnings, name);
   return Promise.all(paying.map(note));
 }
 
@@ -174,11 +153,11 @@ function show(container, { user_id: userId }) {
     const picker = personPicker({ guests: false });
     const found = await form({
       title: translate("passes.find"),
-      send: translate("passes.find"),
+
       content: picker.node,
-      work: () => memberId(picker),
+      work: picker.read,
     });
-    if (found) await only({ user_id: found });
+    if (found) await only({ user_id: found.id });
   };
   const row = (balance) => {
     const act = async () => changed(await correct(balance));
@@ -189,21 +168,19 @@ function show(container, { user_id: userId }) {
   const draw = () =>
     load(body, async () => {
       const paths = [ALL, `${ALL}/ledger`].map((path) => `${path}?${new URLSearchParams(filter)}`);
-      const [[{ body: held }, { body: ledger }], exempt] = await Promise.all([
-        Promise.all(paths.map((path) => apiRequest("GET", path))),
+      const [[held, ledger], exempt] = await Promise.all([
+        Promise.all(paths.map((path) => api.get(path))),
         spaces().then(exemptNotes),
       ]);
       balances = held.items;
-      const setUp =
-        user()?.role === "admin" &&
-        el("a", { class: "button", href: hash("admin/spaces"), text: translate("passes.setUp") });
+      const setUp = isAdmin() && linkButton(translate("passes.setUp"), hash("admin/spaces"));
       fill(
         body,
         filter.user_id &&
           el(
             "div",
             { class: "row" },
-            button(translate("passes.everybody"), () => only({}), ""),
+            button(translate("passes.everybody"), () => only({})),
           ),
         !filter.user_id && exempt,
         balances.length
@@ -223,30 +200,29 @@ function show(container, { user_id: userId }) {
           el(
             "div",
             { class: "row" },
+            button(translate("passes.saveLedger"), () =>
+              saveExport(`${ALL}/ledger`, filter, "passes-ledger", "xlsx"),
+            ),
             button(
-              translate("passes.saveLedger"),
-              () => save(`${ALL}/ledger`, "passes-ledger", "xlsx", filter),
-              "",
+              translate("passes.saveLedgerCsv"),
+              () => saveExport(`${ALL}/ledger`, filter, "passes-ledger", "csv"),
+              "quiet",
             ),
-            button(translate("passes.saveLedgerCsv"), () =>
-              save(`${ALL}/ledger`, "passes-ledger", "csv", filter),
+            button(
+              translate("passes.saveBalances"),
+              () => saveExport(ALL, filter, "passes", "xlsx"),
+              "quiet",
             ),
-            button(translate("passes.saveBalances"), () => save(ALL, "passes", "xlsx", filter)),
           ),
         ],
       );
     });
-  const acts = [
+  const actions = [
     button(translate("passes.grant"), async () => changed(await grant(balances)), "main"),
-    button(translate("passes.find"), find),
-    user()?.role === "admin" &&
-      el("a", {
-        class: "button quiet",
-        href: hash("admin/import", { what: "passes" }),
-        text: translate("passes.import"),
-      }),
+    button(translate("passes.find"), find, "quiet"),
+    isAdmin() && linkButton(translate("admin.import"), hash("admin/import", { what: "passes" }), "quiet"),
   ];
-  container.append(pageHead(translate("passes.title"), ...acts), body);
+  container.append(pageHead(translate("passes.title"), actions), body);
   draw();
 }
 

@@ -1,16 +1,16 @@
 // The dialog that books a room: for whom, its time, title, attendees and repeat.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { choice, el, setOptions } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { nameOf, user } from "../../lib/session.js";
-import { placeName } from "../../lib/spaces.js";
+import { api } from "../../lib/requests.js";
+import { isStaff, nameOf, user } from "../../lib/session.js";
 import { dateOf, dayName, durationName, hoursName } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
-import { choice, field, fill, form } from "../admin/forms.js";
+import { field, form, whenChanged } from "../admin/forms.js";
 import { reasonOf } from "../book/sentences.js";
 import { personPicker } from "../desk/person_picker.js";
 import { represented } from "../mine/data.js";
+import { placeName } from "../mine/labels.js";
 import { sendSeries } from "../mine/series.js";
 import { costLine } from "../passes/cost.js";
 import { attendeeField, titleField, warnOfWithheld } from "./attendees.js";
@@ -22,11 +22,7 @@ const OTHER = "other"; // The choice of staff who book for a person whom they se
 
 /** Replace a dropdown's options. Keep the selected value if it is still offered, otherwise select `fallback`. */
 export function refill(select, options, fallback) {
-  const chosen = options.some(([value]) => value === select.value) ? select.value : fallback;
-  fill(
-    select,
-    options.map(([value, text]) => el("option", { value, text, selected: value === chosen })),
-  );
+  setOptions(select, options, options.some(([value]) => value === select.value) ? select.value : fallback);
 }
 
 /** Build the start and end dropdowns, limited to one room's free slots. `read()` returns the chosen room and time. */
@@ -46,13 +42,12 @@ function timeFields(day, row, first, last) {
     }
     refill(end, ends, String(Math.min(Number(end.value) || last - first + 1, ends.length)));
   };
-  start.addEventListener("change", offerEnds);
-  offerEnds();
+  whenChanged([start], offerEnds);
   return {
     node: el(
       "div",
       { class: "rooms-search" },
-      field(translate("rooms.start"), start),
+      field(translate("mine.time"), start),
       field(translate("rooms.end"), end),
     ),
     read: () => day.place(row, Number(start.value), Number(start.value) + Number(end.value) - 1),
@@ -61,12 +56,11 @@ function timeFields(day, row, first, last) {
 
 /** Build "Who it’s for", or return null for a user who may book for nobody else. `read()` resolves with the owner's id. */
 async function ownerField(spaceId) {
-  const isStaff = user().role === "admin" || user().staff_of.includes(spaceId);
   const options = (await represented()).map((person) => [
     person.id,
     translate("book.for-other", { login: nameOf(person) }),
   ]);
-  if (isStaff) options.push([OTHER, translate("rooms.forOther")]);
+  if (isStaff(spaceId)) options.push([OTHER, translate("rooms.forOther")]);
   if (!options.length) return null;
   const select = choice([["", translate("book.for-me")], ...options], "", { name: "owner" });
   const picker = personPicker({ guests: false, label: translate("rooms.owner") });
@@ -124,8 +118,7 @@ export async function bookRoom(day, row, first, last) {
       const { space_id, seat_id, starts_at, slots, here } = time.read();
       const user_id = await owner?.read();
       const body = { space_id, seat_id, starts_at, slots, user_id, subject: title.read(), ...people.read() };
-      if (!repeat.value)
-        return (await apiRequest("POST", "/api/v1/bookings", { body: { ...body, here } })).body;
+      if (!repeat.value) return await api.post("/api/v1/bookings", { ...body, here });
       const series = { ...body, rrule: `${repeat.value};COUNT=${times.value}`, mode: "free" };
       return sendSeries("/api/v1/series", series, space_id);
     },

@@ -2,18 +2,17 @@
 // current.
 
 import { onClock } from "../../lib/clock.js";
-import { pageHead, placeholder } from "../../lib/components.js";
+import { itemList, linkButton, load, pageHead, placeholder, spaceChoice } from "../../lib/components.js";
 import { DatePicker } from "../../lib/date_picker.js";
-import { dialog } from "../../lib/dialog.js";
-import { el, setOutdated } from "../../lib/dom.js";
+import { dialog, whenClosed } from "../../lib/dialog.js";
+import { el, fill, setOutdated } from "../../lib/dom.js";
 import { follow, followOwn, onReset } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { hash, note } from "../../lib/route.js";
 import { hasRoom, hasRooms, spaceOf, spaces } from "../../lib/spaces.js";
 import { dateOf, dayName, foreignZone, today } from "../../lib/time.js";
-import { empty, toast } from "../../lib/ui.js";
-import { button, choice, fill, load } from "../admin/forms.js";
+import { button, empty, toast } from "../../lib/ui.js";
 import { chosenDate, Day, firstOpen, hoursOn, placesOf, readSlots } from "../book/day.js";
 import { loadMine } from "../mine/data.js";
 import { bookingRow } from "../mine/rows.js";
@@ -54,16 +53,11 @@ class RoomsScreen {
       el("span", { class: "coarse", text: translate("rooms.hintTouch") }),
       this.zone,
     );
-    const select = choice(
-      choices.map(({ id, name }) => [id, name]),
-      this.space.id,
-      { name: "space", "aria-label": translate("rooms.space") },
-    );
-    select.addEventListener("change", () => {
-      this.space = choices.find(({ id }) => id === select.value);
-      this.visit([this.date, firstOpen(this.space)].sort()[1]);
+    const select = spaceChoice(choices, this.space.id, (space) => {
+      this.space = space;
+      this.visit([this.date, firstOpen(space)].sort()[1]);
     });
-    const now = button(translate("rooms.freeNow"), () => this.showNow(), "main", { data: { act: "now" } });
+    const now = button(translate("book.now"), () => this.showNow(), "main", { data: { act: "now" } });
     this.nodes = [
       pageHead(translate("rooms.nav"), choices.length > 1 && select, now),
       this.picker.node,
@@ -175,9 +169,9 @@ class RoomsScreen {
     const row = bookingRow({ data, reload }, meeting);
     const box = dialog({
       title: dayName(meeting.starts_at, "long"),
-      content: el("div", { class: "rooms-meeting" }, el("ul", { class: "items" }, row)),
+      content: el("div", { class: "rooms-meeting" }, itemList(row)),
     });
-    await new Promise((resolve) => box.addEventListener("close", resolve));
+    await whenClosed(box);
   }
 }
 
@@ -196,7 +190,7 @@ export default {
     await load(body, async () => {
       const choices = (await spaces()).filter(hasRoom);
       if (!choices.length) {
-        const desks = el("a", { class: "button main", href: hash("book"), text: translate("mine.book") });
+        const desks = linkButton(translate("mine.book"), hash("book"), "main");
         fill(body, pageHead(translate("rooms.nav")), empty(translate("rooms.noRooms"), desks));
         return;
       }

@@ -1,7 +1,8 @@
 // The scope of a change to a series: "one" date, the "rest" (this and later dates) or "all" dates.
 
+import { choice } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { choice, field } from "../admin/forms.js";
+import { field } from "../admin/forms.js";
 
 /** Return the distinct scopes, as [scope, text], for a booking with `earlier` and `later` other upcoming dates in its series. */
 export const scopesOf = ({ earlier, later }) => [
@@ -18,5 +19,3 @@ export function scopeField(series, chosen) {
 
 /** Return the request fields that restrict a series change to the scope. */
 export const scopeBody = (scope, booking) => (scope === "rest" ? { from_booking_id: booking.id } : {});
-
-export const seriesPath = ({ id }) => `/api/v1/series/${encodeURIComponent(id)}`;

@@ -1,11 +1,12 @@
 // The search for a room that is free at a given time on the displayed day, with the nearest other times as a fallback.
 
-import { apiRequest } from "../../lib/api.js";
-import { el } from "../../lib/dom.js";
+import { acts, item, itemList, load, rowButton } from "../../lib/components.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { clock, dateOf, dayName, durationName, hoursName, localText, timeName } from "../../lib/time.js";
 import { problemText } from "../../lib/ui.js";
-import { button, choice, field, fill, load } from "../admin/forms.js";
+import { field } from "../admin/forms.js";
 import { featuresOf } from "../book/labels.js";
 import { roomOf } from "./attendees.js";
 import { refill } from "./booking.js";
@@ -41,8 +42,8 @@ export class RoomSearch {
       el(
         "div",
         { class: "rooms-search", on: { change: () => this.run() } },
-        field(translate("rooms.start"), this.time),
-        field(translate("rooms.length"), this.minutes),
+        field(translate("mine.time"), this.time),
+        field(translate("mine.length"), this.minutes),
         field(translate("rooms.people"), this.people),
       ),
       this.results,
@@ -60,7 +61,7 @@ export class RoomSearch {
       .map((slot) => clock(slot.starts_at));
     const options = [...new Set(times)].map((time) => [time, timeName(time)]);
     const offersNow = day.running >= 0 || now;
-    refill(this.time, offersNow ? [[NOW, translate("rooms.freeNow")], ...options] : options, times[0]);
+    refill(this.time, offersNow ? [[NOW, translate("book.now")], ...options] : options, times[0]);
     if (now) this.time.value = NOW;
     return this.run();
   }
@@ -120,7 +121,7 @@ export class RoomSearch {
       const summary = alternatives.length
         ? note(reason || translate("rooms.taken"), translate("rooms.nearest"))
         : note(reason || translate("rooms.none"));
-      return fill(this.results, !items.length && summary, rows.length && el("ul", { class: "items" }, rows));
+      return fill(this.results, !items.length && summary, rows.length && itemList(rows));
     });
   }
 
@@ -129,22 +130,13 @@ export class RoomSearch {
     const hours = hoursName(offer.starts_at, offer.ends_at);
     const when = date === this.day.date ? hours : `${dayName(date, "weekday")}, ${hours}`;
     const label = room?.label ?? offer.seat_id;
-    return el(
-      "li",
-      { data: { room: offer.seat_id, state: "free" } },
-      el(
-        "div",
-        { class: "what" },
-        el("strong", { text: `${label} · ${when}` }),
-        room && el("span", { class: "quiet", text: featuresOf(this.day.space, room) }),
-      ),
-      el(
-        "div",
-        { class: "acts" },
-        button(translate("book.confirm"), () => this.onBook(offer), "main", {
-          "aria-label": `${translate("book.confirm")}: ${label}, ${when}`,
-        }),
-      ),
+    const book = rowButton(translate("book.confirm"), `${label}, ${when}`, () => this.onBook(offer), "main");
+    return item(
+      { room: offer.seat_id, state: "free" },
+      `${label} · ${when}`,
+      [],
+      room && featuresOf(this.day.space, room),
+      acts(book),
     );
   }
 }
@@ -155,7 +147,7 @@ export class RoomSearch {
  */
 async function findRooms(query) {
   try {
-    return (await apiRequest("GET", `/api/v1/rooms?${new URLSearchParams(query)}`)).body;
+    return await api.get(`/api/v1/rooms?${new URLSearchParams(query)}`);
   } catch (problem) {
     if (!problem.body?.alternatives) throw problem;
     return { alternatives: problem.body.alternatives, reason: problemText(problem) };

@@ -2,14 +2,15 @@
 //
 // The table is an ARIA grid with one tab stop. A click, a tap, a drag or Enter selects free slots of one room.
 
-import { el, find, findAll } from "../../lib/dom.js";
+import { el, fill, find, findAll } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { clock, hoursName, shortTime, timeName } from "../../lib/time.js";
+import { clock, hoursName, overlaps, shortTime, timeName } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { reasonOf } from "../book/sentences.js";
 
 const GLYPHS = { taken: "×", closed: "–", reserved: "/", blocked: "/" };
-const ARROWS = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0] };
+/** The step of each arrow key, as [rows, columns]. */
+export const ARROWS = { ArrowLeft: [0, -1], ArrowRight: [0, 1], ArrowUp: [-1, 0], ArrowDown: [1, 0] };
 
 const positionOf = (cell) => ({ row: Number(cell.dataset.row), column: Number(cell.dataset.column) });
 
@@ -64,7 +65,8 @@ export class Timeline {
     );
     this.sheet.style.setProperty("--slots", day.slots.length);
     this.sheet.classList.toggle("short-slots", day.space.slot_minutes < 30);
-    this.table.replaceChildren(
+    fill(
+      this.table,
       el("colgroup", {}, el("col"), el("col", { span: day.slots.length })),
       el("thead", {}, el("tr", {}, el("th", { scope: "col", text: translate("rooms.room") }), headings)),
       el(
@@ -110,13 +112,8 @@ export class Timeline {
   }
 
   meetingAt(row, column) {
-    const [{ seat }, { from, to }] = [this.day.rows[row], this.day.slots[column]];
-    return this.meetings.find(
-      (meeting) =>
-        meeting.seat_id === seat.id &&
-        Date.parse(meeting.starts_at) < to &&
-        Date.parse(meeting.ends_at) > from,
-    );
+    const [{ seat }, slot] = [this.day.rows[row], this.day.slots[column]];
+    return this.meetings.find((meeting) => meeting.seat_id === seat.id && overlaps(meeting, slot));
   }
 
   drawNow() {

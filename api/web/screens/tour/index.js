@@ -1,12 +1,13 @@
 // The demo's tour for first-time visitors: a few hints over the booking screen, each highlighting the element it
 // describes. The tour ends when the user closes it or navigates away.
 
-import { byId, clear, el, find, findAll, icon } from "../../lib/dom.js";
+import { acts } from "../../lib/components.js";
+import { byId, el, fill, find, findAll } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
 import { mayTry, needLogIn, tryAsMember, user } from "../../lib/session.js";
 import { hasRooms } from "../../lib/spaces.js";
-import { busy } from "../../lib/ui.js";
+import { busy, iconButton } from "../../lib/ui.js";
 
 // Each hint is [translation key, CSS selector]. The first visible element that matches is highlighted.
 const HINTS = [
@@ -57,23 +58,18 @@ function begin() {
       else draw();
     };
     box.setAttribute("aria-label", title);
-    clear(box).append(
+    fill(
+      box,
       el("h2", { tabindex: "-1", text: title }),
       el("p", { text: translate(text) }),
-      el(
-        "div",
-        { class: "acts" },
+      acts(
         el("button", {
           type: "button",
           class: "main",
           text: translate(isRooms ? "tour.showRooms" : isLast ? "tour.end" : "tour.next"),
           on: { click: isRooms ? () => busy(null, showRooms) : next },
         }),
-        el(
-          "button",
-          { type: "button", class: "quiet only", "aria-label": translate("ui.close"), on: { click: end } },
-          icon("close"),
-        ),
+        iconButton("close", translate("ui.close"), end),
       ),
     );
     const point = () => {

@@ -1,5 +1,6 @@
 // Renders the week's parts: the cards of today's bookings, and the row of one day.
 
+import { linkButton, rowButton } from "../../lib/components.js";
 import { dayInWords, weekdayOf } from "../../lib/date_picker.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -7,11 +8,12 @@ import { hash } from "../../lib/route.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf, spaceOf } from "../../lib/spaces.js";
 import { clock, dayName, hoursName, localText, timeName, today } from "../../lib/time.js";
-import { busy, refusalText } from "../../lib/ui.js";
+import { button, refusalText } from "../../lib/ui.js";
 import { face } from "../book/faces.js";
 import { mayCancel } from "../book/results.js";
 import { bookingActions } from "../mine/booking_actions.js";
 import { checkInFrom, checkInUntil } from "../mine/data.js";
+import { titleOf } from "../mine/rows.js";
 import { amountText } from "../passes/parts.js";
 import { roomOf } from "../rooms/attendees.js";
 
@@ -19,8 +21,6 @@ const MAX_FACES = 4; // More than one face beyond these is shown as a number.
 
 const note = (text, kind = "") => text && el("small", { class: kind, text });
 const elsewhere = (week, { space_id: id }) => id !== week.spaceId && spaceOf(id)?.name;
-const titleOf = (booking) =>
-  [roomOf(booking) && booking.subject, booking.seat_label].filter(Boolean).join(" · ");
 
 /** Return the cards of today's desk, or else of her next meeting, and of every other booking whose check-in is open. */
 export function todayCards(week) {
@@ -60,13 +60,13 @@ export function todayCards(week) {
   );
   const fixed = !first && day?.fixed_desk;
   if (!fixed) return cards;
-  const giveAway = el("a", { class: "button", href: hash("mine"), text: translate("assignments.giveAway") });
+  const giveAway = linkButton(translate("assignments.giveAway"), hash("mine"));
   return [...cards, card(fixed, "", fixed.seat_label, translate("assignments.yours"), giveAway)];
 }
 
 function hintOf(booking, isDue) {
   if (booking.seat_unavailable) return translate(roomOf(booking) ? "rooms.unavailable" : "mine.noSeat");
-  if (booking.status === "requested") return translate("mine.requested");
+  if (booking.status === "requested") return translate("history.requested");
   if (!booking.check_in_by) return "";
   const [first, last] = [localText(checkInFrom(booking), booking.timezone), booking.check_in_by].map(
     timeName,
@@ -145,21 +145,20 @@ function oddHours({ hours }, { starts_at: from, ends_at: to }) {
 
 const deskNotes = (week, desk) => [
   note([oddHours(week, desk), elsewhere(week, desk)].filter(Boolean).join(" · ")),
-  note(desk.status === "requested" && translate("mine.requested")),
+  note(desk.status === "requested" && translate("history.requested")),
   note(desk.seat_unavailable && translate("mine.noSeat"), "bad"),
 ];
 
 /** Build Undo. It shares its `data-name` with the day's Book button, so that the focus passes between the two. */
 function undoButton(week, { date }, desk) {
-  const text = translate("book.undo");
-  return el("button", {
-    type: "button",
-    class: "quiet week-undo",
+  const text = translate("ui.undo");
+  return rowButton(
     text,
-    "aria-label": `${text}: ${desk.seat_label}, ${dayInWords(date)}`,
-    data: { name: `${date} book` },
-    on: { click: ({ currentTarget }) => busy(currentTarget, () => week.undo(desk)) },
-  });
+    `${desk.seat_label}, ${dayInWords(date)}`,
+    () => week.undo(desk),
+    "quiet week-undo",
+    { data: { name: `${date} book` } },
+  );
 }
 
 function offerNotes(week, { fixed_desk: fixed, time, offer, refusal, waiting }) {
@@ -184,19 +183,11 @@ function offerNotes(week, { fixed_desk: fixed, time, offer, refusal, waiting }) 
 
 function offerButton(week, day) {
   const { date, fixed_desk: fixed, time, offer, refusal, waiting } = day;
-  const button = (text, act, label, cost) =>
-    el(
-      "button",
-      {
-        type: "button",
-        class: "week-book",
-        "aria-label": [text, cost, dayInWords(date), ...label].filter(Boolean).join(", "),
-        data: { name: `${date} book` },
-        on: { click: ({ currentTarget }) => busy(currentTarget, act) },
-      },
-      el("span", { text }),
-      note(cost),
-    );
+  const action = (text, act, label, cost) =>
+    button([el("span", { text }), note(cost)], act, "week-book", {
+      "aria-label": [text, cost, dayInWords(date), ...label].filter(Boolean).join(", "),
+      data: { name: `${date} book` },
+    });
   if (fixed) {
     const label = `${translate("assignments.yours")} ${fixed.seat_label}, ${dayName(date, "weekday")}`;
     return el("a", {
@@ -212,9 +203,9 @@ function offerButton(week, day) {
       hoursName(time.starts_at, time.ends_at),
       offer.needs_approval && translate("week.approval"),
     ];
-    return button(translate("week.book", { seat: offer.seat_label }), () => week.book(day), more, cost);
+    return action(translate("week.book", { seat: offer.seat_label }), () => week.book(day), more, cost);
   }
   return (
-    refusal?.code === "seat-taken" && !waiting && button(translate("week.wait"), () => week.wait(day), [])
+    refusal?.code === "seat-taken" && !waiting && action(translate("week.wait"), () => week.wait(day), [])
   );
 }

@@ -1,13 +1,13 @@
 // The week's button that repeats its booked days every week, as one series.
 
-import { apiRequest } from "../../lib/api.js";
 import { weekdayOf } from "../../lib/date_picker.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { clock, dateOf, dayName, daysAfter } from "../../lib/time.js";
-import { busy, toast } from "../../lib/ui.js";
-import { post } from "../book/own_booking.js";
+import { button, toast } from "../../lib/ui.js";
 import { lastRepeat, weekdayCode, weeklyRule } from "../book/repeat.js";
+import { undoSeries } from "../mine/actions.js";
 import { slotsOf } from "../mine/labels.js";
 import { seriesReport } from "../mine/series.js";
 import { requiresPasses } from "../passes/cost.js";
@@ -38,13 +38,8 @@ export function everyWeek(week) {
     const place = { space_id: space.id, seat_id: model.seat_id, user_id: week.whom || undefined };
     const time = { date: first, time: clock(model.starts_at), slots: slotsOf(model) };
     const body = { ...place, ...time, rrule: weeklyRule(codes, until), mode: "free" };
-    const series = (await apiRequest("POST", "/api/v1/series", { body })).body;
-    const undo = () =>
-      busy(null, async () => {
-        const { cancelled } = await post("series", series.id, "cancel");
-        toast(translate("book.series-undone", { count: cancelled.length }));
-        await week.live.load();
-      });
+    const series = await api.post("/api/v1/series", body);
+    const undo = () => week.change(() => undoSeries(series.id));
     const { text, kind } = seriesReport(series, "booked");
     toast(text, { kind, undo });
     await week.live.load();
@@ -57,15 +52,13 @@ export function everyWeek(week) {
     }),
     requiresPasses(space) && translate("week.passEachDay"),
   ];
-  return el(
-    "button",
-    {
-      type: "button",
-      class: "quiet week-every",
-      data: { name: "every" },
-      on: { click: ({ currentTarget }) => busy(currentTarget, book) },
-    },
-    el("span", { text: translate("week.everyWeek") }),
-    el("small", { text: terms.filter(Boolean).join(" · ") }),
+  return button(
+    [
+      el("span", { text: translate("week.everyWeek") }),
+      el("small", { text: terms.filter(Boolean).join(" · ") }),
+    ],
+    book,
+    "quiet week-every",
+    { data: { name: "every" } },
   );
 }

@@ -1,21 +1,22 @@
 // The member's week, on which Book opens: today's booking, then the next open days, each with her desk or a button that
 // books one. On a wide screen it stands beside the day's plan. All of it comes from one read, GET /api/v1/me/week.
 
-import { apiRequest } from "../../lib/api.js";
 import { onClock } from "../../lib/clock.js";
-import { arrange, clear, el, find } from "../../lib/dom.js";
+import { arrange, choice, clear, el, fill, find } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
+import { minutesOf } from "../../lib/pickers.js";
+import { api, bookingPath } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { keepingFocus } from "../../lib/row_actions.js";
 import { user } from "../../lib/session.js";
-import { placeName, spaceOf, spaces, spread } from "../../lib/spaces.js";
-import { dateOf, daysAfter, foreignZone, localText, timeName } from "../../lib/time.js";
+import { spaceOf, spaces, spread } from "../../lib/spaces.js";
+import { dateOf, daysAfter, foreignZone, localText, timeName, today } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
 import { placesOf } from "../book/day.js";
-import { post } from "../book/own_booking.js";
-import { only, wish } from "../book/requests.js";
+import { wish } from "../book/requests.js";
+import { placeName } from "../mine/labels.js";
 import { dayRow, todayCards } from "./days.js";
 import { everyWeek } from "./every_week.js";
 import { question } from "./question.js";
@@ -91,10 +92,11 @@ export class Week {
   }
 
   async read(signal) {
-    const query = new URLSearchParams(
-      only({ space_id: this.spaceId, user_id: this.whom, hours: chosenHours }),
+    const body = await api.get(
+      "/api/v1/me/week",
+      { space_id: this.spaceId, user_id: this.whom, hours: chosenHours },
+      { signal },
     );
-    const { body } = await apiRequest("GET", `/api/v1/me/week?${query}`, { signal });
     const booked = body.days.flatMap((day) => day.bookings.map((booking) => booking.space_id));
     await spaces([body.space_id, ...booked]);
     this.spaceId = body.space_id;
@@ -176,7 +178,7 @@ export class Week {
       days.slice(0, 2).map((day) => [day.bookings, day.fixed_desk]),
       minute,
     ]);
-    if (todayState !== this.todayState) this.today.replaceChildren(...todayCards(this));
+    if (todayState !== this.todayState) fill(this.today, todayCards(this));
     this.todayState = todayState;
     if (!this.data.ask_shown_to || this.space.anonymous) clear(this.ask);
     else if (!this.ask.firstChild) this.ask.append(question(this.data.shown_to, () => this.answered()));
@@ -198,9 +200,10 @@ export class Week {
       zone && !this.openDay && translate("book.zone", { zone }),
       !teamSize && !this.whom && !this.space.anonymous && translate("week.noTeam"),
     ];
-    const later = this.linkTo(daysAfter(days.at(-1)?.date ?? dateOf(localText(Date.now(), timezone)), 1));
-    this.foot.replaceChildren(
-      ...[
+    const later = this.linkTo(daysAfter(days.at(-1)?.date ?? today(timezone), 1));
+    fill(
+      this.foot,
+      [
         everyWeek(this),
         el("a", {
           class: "button quiet week-later",
@@ -211,7 +214,7 @@ export class Week {
         ...notes.map((text) => text && el("p", { class: "quiet", text })),
       ].filter(Boolean),
     );
-    if (this.list.parentNode !== this.body) this.body.replaceChildren(this.list, this.foot);
+    if (this.list.parentNode !== this.body) fill(this.body, this.list, this.foot);
   }
 
   answered() {
@@ -226,23 +229,24 @@ export class Week {
     const state = `${space.revision} ${space.id} ${data.starts} ${data.ends}`;
     if (state === this.hoursState) return;
     this.hoursState = state;
-    const minutes = (time) => 60 * Number(time.slice(0, 2)) + Number(time.slice(3));
+
     const open = [...Object.values(space.hours).filter(Boolean), space];
     const [opens, closes] = [
-      Math.min(...open.map((day) => minutes(day.opens))),
-      Math.max(...open.map((day) => minutes(day.closes))),
+      Math.min(...open.map((day) => minutesOf(day.opens))),
+      Math.max(...open.map((day) => minutesOf(day.closes))),
     ];
     const times = [];
     for (let at = opens; at <= closes; at += space.slot_minutes)
       times.push(at === DAY_MINUTES ? "24:00" : new Date(at * MINUTE_MS).toISOString().slice(11, 16));
     const select = (name, values, chosen) =>
-      el(
-        "select",
+      choice(
+        values.map((value) => [value, timeName(value)]),
+        chosen,
         { "aria-label": translate(`week.${name}`), data: { name } },
-        values.map((value) => el("option", { value, text: timeName(value), selected: value === chosen })),
       );
     const [starts, ends] = [times.slice(0, -1), times.slice(1)];
-    this.hours.replaceChildren(
+    fill(
+      this.hours,
       select("starts", starts, starts.findLast((time) => time <= data.starts) ?? starts[0]),
       "–",
       select("ends", ends, ends.find((time) => time >= data.ends) ?? ends.at(-1)),
@@ -258,7 +262,7 @@ export class Week {
     return this.change(async () => {
       const body = wish({ ...time, space_id: this.spaceId, seat_id: offer.seat_id }, this.whom);
       try {
-        const booking = (await apiRequest("POST", "/api/v1/bookings", { body })).body;
+        const booking = await api.post("/api/v1/bookings", body);
         this.fresh.add(booking.id);
         const key = booking.status === "requested" ? "book.asked" : "book.done";
         this.status.textContent = translate(key, { what: placeName(booking) });
@@ -271,14 +275,14 @@ export class Week {
 
   undo(booking) {
     return this.change(async () => {
-      await post("bookings", booking.id, "cancel");
-      this.status.textContent = translate("book.cancelled", { what: placeName(booking) });
+      await api.post(bookingPath(booking.id, "cancel"), {});
+      this.status.textContent = translate("mine.cancelled", { what: placeName(booking) });
     });
   }
 
   /** Join the waitlist for any desk on a day when the office is full. */
   wait({ time }) {
     const body = wish({ ...time, space_id: this.spaceId }, this.whom);
-    return this.change(() => apiRequest("POST", "/api/v1/waitlist", { body }));
+    return this.change(() => api.post("/api/v1/waitlist", body));
   }
 }

@@ -1,24 +1,19 @@
 // Tells a member once who sees where she sits, or asks her. Either button stores her answer, so it is not shown again.
 
-import { apiRequest } from "../../lib/api.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
-import { busy } from "../../lib/ui.js";
+import { button } from "../../lib/ui.js";
 
 /** Build the question for the current setting `shownTo`. `answered()` is called once the answer is stored. */
 export function question(shownTo, answered) {
   const answer = (value, text, kind) => {
     const store = async () => {
-      await apiRequest("PUT", "/api/v1/me/visibility", { body: { shown_to: value } });
+      await api.put("/api/v1/me/visibility", { shown_to: value });
       answered();
     };
-    return el("button", {
-      type: "button",
-      class: kind,
-      text,
-      on: { click: ({ currentTarget }) => busy(currentTarget, store) },
-    });
+    return button(text, store, kind);
   };
   const isHidden = shownTo === "nobody";
   const wider = user().groups.length ? "groups" : "everybody";

@@ -1,12 +1,12 @@
 // The plan editor's SVG canvas. It renders a draft and updates only the desks that changed.
 
-import { svg } from "../../../lib/dom.js";
+import { clear, fill, svg } from "../../../lib/dom.js";
 import { translate } from "../../../lib/i18n.js";
 import { drawDesk, hasChair, transformOf } from "../../../lib/plan/desk.js";
-import { boundsOf, centreOf, pictureBox, rectOf, usualSide } from "../../../lib/plan/geometry.js";
+import { boundsOf, centreOf, pictureBox, usualSide } from "../../../lib/plan/geometry.js";
 import { Viewport } from "../../../lib/plan/viewport.js";
 import { t } from "../common.js";
-import { frameOf } from "./shapes.js";
+import { frameOf, rectOf } from "./shapes.js";
 
 const EMPTY = [22, 12]; // width and height of an empty plan, measured in typical desks
 const SPARE = 2; // free space beyond the last desk, in typical desks, if there is no background image
@@ -134,7 +134,7 @@ export class Canvas {
 
   drawHandles() {
     const boxes = this.draft.boxes();
-    if (!boxes.length) return this.handles.replaceChildren();
+    if (!boxes.length) return clear(this.handles);
     const frame = frameOf(boxes);
     const { transform, ...rect } = rectOf(frame);
     const { x, y } = centreOf(frame);
@@ -142,11 +142,12 @@ export class Canvas {
     // A zero-length stroke with round caps renders as a dot that keeps its size at any zoom.
     const dot = (across, down, handle) => svg("path", { d: `M${across} ${down}h0`, data: { handle } });
     this.handles.setAttribute("transform", transform);
-    return this.handles.replaceChildren(
+    return fill(
+      this.handles,
       svg("rect", rect),
       svg("line", { x1: x, x2: x, y1: frame.y, y2: top }),
       dot(x, top, "turn"),
-      ...CORNERS.map((corner) => {
+      CORNERS.map((corner) => {
         const [across, down] = corner.split(" ").map(Number);
         return dot(x + (across * frame.width) / 2, y + (down * frame.height) / 2, corner);
       }),
@@ -156,9 +157,10 @@ export class Canvas {
   /** Draw the preview outlines of a drag, and the snap guide lines, each given as `{x}` or `{y}`. */
   sketch(boxes = [], lines = []) {
     const { x, y, width, height } = this.bounds;
-    this.sketches.replaceChildren(
-      ...boxes.map((box) => svg("rect", rectOf(box))),
-      ...lines.map((at) =>
+    fill(
+      this.sketches,
+      boxes.map((box) => svg("rect", rectOf(box))),
+      lines.map((at) =>
         svg("line", { x1: at.x ?? x, x2: at.x ?? x + width, y1: at.y ?? y, y2: at.y ?? y + height }),
       ),
     );

@@ -1,11 +1,13 @@
 // The plan editor's buttons, fields and keyboard shortcuts. They offer an alternative to every pointer gesture.
 
-import { el, svg } from "../../../lib/dom.js";
+import { el, fill, iconOf } from "../../../lib/dom.js";
+import { LATE_ICONS } from "../../../lib/icons.js";
 import { boundsOf, centreOf } from "../../../lib/plan/geometry.js";
+import { button } from "../../../lib/ui.js";
+import { ARROWS } from "../../rooms/timeline.js";
 import { field, t } from "../common.js";
 import { aligned, centredOn, distributed, freePlaces, moved, turned } from "./shapes.js";
 
-const ARROWS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
 const TURN = 45; // degrees per press of the rotate key or button
 const MAX_BLOCK = 30; // maximum rows or columns in a block of desks placed at once
 
@@ -13,8 +15,8 @@ const ICONS = {
   undo: "M9 5L4 10l5 5M4 10h10a5 5 0 0 1 0 10h-3",
   redo: "M15 5l5 5-5 5M20 10H10a5 5 0 0 0 0 10h3",
   duplicate: "M9 9h11v11H9zM5 15H4V4h11v1",
-  rotate: "M19 12a7 7 0 1 1-2-5l2 2M19 4v5h-5",
-  takeOff: "M5 7h14M10 7V4h4v3M7 7l1 13h8l1-13",
+  rotate: LATE_ICONS.refresh,
+  takeOff: LATE_ICONS.trash,
   alignLeft: "M4 3v18M8 6h12v4H8zM8 14h7v4H8z",
   alignCentre: "M12 3v3M12 10v4M12 18v3M5 6h14v4H5zM8 14h8v4H8z",
   alignRight: "M20 3v18M4 6h12v4H4zM9 14h7v4H9z",
@@ -63,22 +65,11 @@ export function commandsOf(draft, canvas) {
 /** Build a button for each command. Unavailable commands use aria-disabled instead of disabled, so that they keep the focus. */
 export function toolbar(commands) {
   const buttons = Object.entries(commands).map(([name, [act, isPossible]]) =>
-    el(
-      "button",
-      {
-        type: "button",
-        class: "quiet only",
-        title: t(`plan.${name}`),
-        "aria-label": t(`plan.${name}`),
-        data: { command: name },
-        on: { click: () => isPossible() && act() },
-      },
-      svg(
-        "svg",
-        { class: "icon", viewBox: "0 0 24 24", "aria-hidden": "true" },
-        svg("path", { d: ICONS[name] }),
-      ),
-    ),
+    button(iconOf(ICONS[name]), () => isPossible() && act(), "quiet only", {
+      title: t(`plan.${name}`),
+      "aria-label": t(`plan.${name}`),
+      data: { command: name },
+    }),
   );
   const update = () => {
     for (const each of buttons)
@@ -129,7 +120,11 @@ export function selectionFields(draft) {
     else heading.textContent = first ? draft.label(first) : t("plan.noneSelected");
     for (const each of inputs) each.update(draft.boxes());
   };
-  const fields = el("div", { class: "plan-fields" }, ...inputs.map((each) => each.node));
+  const fields = el(
+    "div",
+    { class: "plan-fields" },
+    inputs.map((each) => each.node),
+  );
   return { node: el("div", { class: "plan-selection" }, heading, fields), update, first: inputs[0].input };
 }
 
@@ -173,7 +168,7 @@ export function tray(draft, canvas, gestures, tools) {
     heading,
     el("div", { class: "plan-fields" }, count("columns"), count("rows")),
     list,
-    el("button", { type: "button", text: t("plan.arrange"), on: { click: () => arrange(draft.unplaced()) } }),
+    button(t("plan.arrange"), () => arrange(draft.unplaced())),
   );
   let listed = "";
   const update = () => {
@@ -183,7 +178,10 @@ export function tray(draft, canvas, gestures, tools) {
     if (ids.join() === listed) return;
     listed = ids.join();
     for (const id of ids) if (!chips.has(id)) chips.set(id, chip(id));
-    list.replaceChildren(...ids.map((id) => chips.get(id)));
+    fill(
+      list,
+      ids.map((id) => chips.get(id)),
+    );
   };
   return { node, update };
 }
@@ -200,7 +198,7 @@ export function onKey(event, draft, canvas, commands, fields) {
   };
   const step = Math.max(1, Math.round(canvas.usual / (event.shiftKey ? 1 : 10)));
   const nudge = () =>
-    draft.reshape((boxes) => moved(boxes, ARROWS[event.key][0] * step, ARROWS[event.key][1] * step));
+    draft.reshape((boxes) => moved(boxes, ARROWS[event.key][1] * step, ARROWS[event.key][0] * step));
   const plain = {
     Space: id && (() => draft.toggle(id)),
     Enter: onSelection(() => setTimeout(() => fields.first.focus())),

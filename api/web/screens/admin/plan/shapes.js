@@ -22,7 +22,7 @@ export const overlap = (a, b) =>
   a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
 /** Rotate a point clockwise around the point `around`. */
-export function turnedPoint({ x, y }, around, degrees) {
+function turnedPoint({ x, y }, around, degrees) {
   const [cos, sin] = [Math.cos, Math.sin].map((of) => of((degrees * Math.PI) / 180));
   const [across, down] = [x - around.x, y - around.y];
   return { x: around.x + across * cos - down * sin, y: around.y + across * sin + down * cos };
@@ -138,4 +138,9 @@ export function freePlaces(desk, count, others, width) {
     if (!taken.some((other) => overlap(spot, other))) found.push(centredOn(desk, centreOf(spot)));
   }
   return found;
+}
+
+/** Return the attributes of an SVG `rect` that draws the box. */
+export function rectOf({ x, y, width, height, turn = 0 }) {
+  return { x, y, width, height, transform: `rotate(${turn} ${x + width / 2} ${y + height / 2})` };
 }

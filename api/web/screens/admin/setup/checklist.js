@@ -1,28 +1,21 @@
 // The setup checklist: the remaining tasks, with instructions. Completion is derived from the cluster's state; the user
 // cannot tick tasks off.
 
-import { apiRequest } from "../../../lib/api.js";
 import { SITE } from "../../../lib/base_path.js";
+import { linkButton } from "../../../lib/components.js";
 import { el, icon } from "../../../lib/dom.js";
+import { api } from "../../../lib/requests.js";
 import { hash } from "../../../lib/route.js";
 import { href, t } from "../common.js";
+import { SMTP_EXAMPLE } from "../mails.js";
 
 const FOLDED = "checklist-folded";
-const MAIL = [
-  "smtp:",
-  "  host: mail.example.org",
-  "  from: desk@example.org",
-  "  user: desk",
-  "  password_env: DESKRAFT_SMTP_PASSWORD",
-].join("\n");
 const BACKUPS = "deskraft cluster backups --every 6h --keep 28 --to /var/backups/deskraft";
 
 /** Fetch all spaces, the ids of spaces that any self-registered user could book without limit, and the cluster's setup status. */
 export async function readProgress() {
   const [listed, diagnosis, setup] = await Promise.all(
-    ["admin/spaces", "cluster/diagnosis", "admin/setup"].map(
-      async (path) => (await apiRequest("GET", `/api/v1/${path}`)).body,
-    ),
+    ["admin/spaces", "cluster/diagnosis", "admin/setup"].map((path) => api.get(`/api/v1/${path}`)),
   );
   return { spaces: listed.items, unlimited: diagnosis.unlimited_spaces ?? [], setup };
 }
@@ -42,7 +35,7 @@ function tasksOf({ spaces, unlimited, setup }) {
     { name: "people", done: setup.has_members, link: href("people") },
     { name: "factor", done: setup.has_second_factor, link: hash("account", { part: "security" }) },
     { name: "address", done: setup.has_public_url, code: `public_url: ${SITE}` },
-    { name: "mail", done: setup.has_mail, code: MAIL },
+    { name: "mail", done: setup.has_mail, code: SMTP_EXAMPLE },
     { name: "backups", done: setup.has_backups, code: BACKUPS },
   ];
 }
@@ -102,5 +95,5 @@ export const welcomeCard = () =>
     "section",
     { class: "card setup-welcome" },
     el("div", {}, el("h2", { text: t("setup.title") }), el("p", { text: t("setup.welcome") })),
-    el("a", { class: "button main", href: href("setup"), text: t("setup.start") }),
+    linkButton(t("setup.start"), href("setup"), "main"),
   );

@@ -3,14 +3,15 @@
 // The first three steps collect answers, and submitting the third creates the space. From then on the URL contains the
 // space and the step, so the guide resumes after a reload, and going back to an earlier step edits that space.
 
-import { apiRequest } from "../../../lib/api.js";
-import { mayLeave } from "../../../lib/dialog.js";
-import { el, icon } from "../../../lib/dom.js";
+import { errorLine, linkButton, load, reportIn } from "../../../lib/components.js";
+import { mayLeave, submitting } from "../../../lib/dialog.js";
+import { el, fill, icon } from "../../../lib/dom.js";
+import { translate } from "../../../lib/i18n.js";
+import { api } from "../../../lib/requests.js";
 import { hash, note } from "../../../lib/route.js";
-import { Dismissed } from "../../../lib/session.js";
-import { busy } from "../../../lib/ui.js";
+import { button } from "../../../lib/ui.js";
 import { guard, guardFields } from "../../../lib/unsaved.js";
-import { button, errorMessage, fill, href, load, readSpace, seatsText, t, unfold } from "../common.js";
+import { href, readSpace, seatsText, t } from "../common.js";
 import { readSettings } from "../organisation.js";
 import { draftOf, newDraft } from "../space_fields.js";
 import { checklistCard, hasPlan, readProgress } from "./checklist.js";
@@ -50,7 +51,7 @@ function stepper(guide, at) {
 /** Build the card for one step, with its Back and Next buttons. `move(by)` navigates by that number of steps. */
 function stepCard(guide, at, step, move) {
   const name = NAMES[at];
-  const bad = el("p", { class: "bad", role: "alert", hidden: true });
+  const bad = errorLine();
   const isLast = at === NAMES.length - 1;
   const next = el(
     "button",
@@ -66,22 +67,15 @@ function stepCard(guide, at, step, move) {
     if (!guide.held) step.keep();
     await move(-1);
   };
-  shape.addEventListener("invalid", unfold, true);
-  shape.addEventListener("submit", (event) => {
-    event.preventDefault();
-    busy(next, async () => {
-      bad.hidden = true;
-      try {
-        step.keep?.();
-        if (await step.save()) await move(1);
-      } catch (problem) {
-        if (problem instanceof Dismissed) return;
-        bad.textContent = errorMessage(problem);
-        bad.hidden = false;
-      }
-    });
-  });
-  const later = el("a", { class: "button quiet", href: href("spaces"), text: t("setup.later") });
+  const forward = async () => {
+    step.keep?.();
+    if (await step.save()) await move(1);
+  };
+  shape.addEventListener(
+    "submit",
+    submitting(() => reportIn(bad, forward)),
+  );
+  const later = linkButton(t("setup.later"), href("spaces"), "quiet");
   return el(
     "section",
     { class: "card setup-card", data: { step: name } },
@@ -94,7 +88,7 @@ function stepCard(guide, at, step, move) {
     ),
     shape,
     step.node,
-    el("footer", {}, bad, at ? button(t("setup.back"), back) : later, next),
+    el("footer", {}, bad, at ? button(t("back"), back, "quiet") : later, next),
   );
 }
 
@@ -110,9 +104,9 @@ async function finished({ held }) {
       el(
         "div",
         { class: "row" },
-        el("a", { class: "button main", href: hash("book", { space: id }), text: t("setup.openBooking") }),
-        el("a", { class: "button", href: href("space", { id }), text: t("setup.openSettings") }),
-        el("a", { class: "button", href: href("people"), text: t("setup.openPeople") }),
+        linkButton(translate("mine.book"), hash("book", { space: id }), "main"),
+        linkButton(t("setup.openSettings"), href("space", { id })),
+        linkButton(t("setup.openPeople"), href("people")),
       ),
     ),
     checklistCard(await readProgress(), { open: true }),
@@ -122,8 +116,6 @@ async function finished({ held }) {
 export default {
   path: "admin/setup",
   title: "admin.setup.title",
-  needs: "admin",
-  hidden: true,
   show(container, { space, step: asked }) {
     const body = el("div", { class: "setup", tabindex: -1 });
     container.append(body);
@@ -132,7 +124,7 @@ export default {
     guide.noteStep = (step) => note("admin/setup", { space: guide.held.id, step });
     let step = null;
     const draw = async (at) => {
-      guide.setup = (await apiRequest("GET", "/api/v1/admin/setup")).body;
+      guide.setup = await api.get("/api/v1/admin/setup");
       guide.settings = await readSettings();
       if (guide.held) {
         Object.assign(guide.held, await readSpace(guide.held.id));

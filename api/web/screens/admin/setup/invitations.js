@@ -1,10 +1,11 @@
 // The last step of the first-run guide: a staff list, and links that invite members and front desk staff.
 
-import { apiRequest } from "../../../lib/api.js";
 import { confirmDialog } from "../../../lib/dialog.js";
-import { el, icon } from "../../../lib/dom.js";
-import { apiLanguage } from "../../../lib/i18n.js";
-import { button, copyField, fill, t } from "../common.js";
+import { el, fill, icon } from "../../../lib/dom.js";
+import { apiLanguage, translate } from "../../../lib/i18n.js";
+import { api } from "../../../lib/requests.js";
+import { button } from "../../../lib/ui.js";
+import { copyField, t } from "../common.js";
 import { MAX_INVITATION_USES } from "../facts.js";
 import { importForm } from "../import_form.js";
 import { invite } from "../invitations.js";
@@ -17,13 +18,13 @@ function invitation(links, kind, drawing, terms) {
   const title = t(`setup.invite.${kind}`);
   const create = async () => {
     const body = { ...terms, expires_in_days: DAYS_VALID, language: apiLanguage() };
-    links[kind].push((await apiRequest("POST", "/api/v1/admin/invitations", { body })).body.url);
+    links[kind].push((await api.post("/api/v1/admin/invitations", body)).url);
     draw();
     [...place.querySelectorAll("input")].at(-1)?.focus();
   };
   const draw = () => {
     const made = links[kind];
-    const more = button(t(made.length ? "setup.anotherLink" : "setup.createLink"), create, "");
+    const more = button(made.length ? t("setup.anotherLink") : translate("calendar.make"), create);
     fill(
       place,
       made.map((url) => copyField(title, url)),
@@ -66,7 +67,7 @@ export function invitations(guide) {
       ),
       invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
-      el("div", {}, button(t("setup.inviteOther"), invite, "")),
+      el("div", {}, button(t("setup.inviteOther"), invite)),
     ),
     async save() {
       const pending = list.querySelector("[data-act=import]");

@@ -5,16 +5,17 @@
 // - `save()`: stores the answers, and resolves with a truthy value to advance to the next step.
 // - `close()`: releases the step's resources.
 
-import { apiRequest } from "../../../lib/api.js";
 import { el, find } from "../../../lib/dom.js";
 import { late } from "../../../lib/others.js";
+import { api } from "../../../lib/requests.js";
 import { user } from "../../../lib/session.js";
-import { change, changedOf, field, readSpace, t } from "../common.js";
+import { change, changedOf, field, fieldset, fullNameInput, readSpace, t, whenChanged } from "../common.js";
 import { directoryFields } from "../directory.js";
 import { limitFields } from "../limits.js";
 import { organisationFields } from "../organisation.js";
 import { matchSeats, placeFields, typedOf } from "../places.js";
 import { planEditor } from "../plan.js";
+import { domainsField } from "../registration.js";
 import { createSpace, hoursFields, nameFields, reviseSpace } from "../space_fields.js";
 import { invitations } from "./invitations.js";
 
@@ -43,7 +44,7 @@ function office(guide) {
   const space = answers(nameFields)(guide);
   const organisation = organisationFields(guide.settings);
   const before = user().display_name ?? "";
-  const manager = el("input", { name: "display_name", value: before, maxlength: 100, autocomplete: "name" });
+  const manager = fullNameInput(before);
   return {
     ...space,
     fields: [
@@ -53,9 +54,9 @@ function office(guide) {
     ],
     async save() {
       if (manager.value.trim() !== before) {
-        await apiRequest("PUT", "/api/v1/me/display-name", { body: { display_name: manager.value } });
+        await api.put("/api/v1/me/display-name", { display_name: manager.value });
         // Renewing the session would redraw the guide and lose its answers, so update the user in place.
-        user().display_name = (await apiRequest("GET", "/api/v1/me")).body.display_name;
+        user().display_name = (await api.get("/api/v1/me")).display_name;
         late.drawHeader();
       }
       await organisation.save();
@@ -67,9 +68,9 @@ function office(guide) {
 /** Delete the placeholder space, or retire it if it has ever been booked. */
 async function removePlaceholder({ setup }) {
   if (!setup.placeholder_space_id) return true;
-  const { placeholder_space_id: id } = (await apiRequest("GET", "/api/v1/admin/setup")).body;
+  const { placeholder_space_id: id } = await api.get("/api/v1/admin/setup");
   const held = id && (await readSpace(id));
-  if (held?.deletable) await apiRequest("DELETE", `/api/v1/admin/spaces/${id}`, { etag: held.etag });
+  if (held?.deletable) await api.delete(`/api/v1/admin/spaces/${id}`, undefined, { etag: held.etag });
   else if (held) {
     const wish = { body: { retired: true }, title: t("task.example"), description: t("setup.exampleBooked") };
     if (!(await change(held, wish))) return false;
@@ -105,15 +106,7 @@ function plan({ held }) {
 }
 
 function registrationFields(settings, chosen, hasMail) {
-  const domains = el("input", {
-    name: "domains",
-    value: settings.mail_domains.join(", "),
-    required: true,
-    placeholder: "example.org",
-    autocapitalize: "none",
-    spellcheck: "false",
-  });
-  const domainField = field(t("mailDomains"), domains);
+  const domains = domainsField(settings.mail_domains, true);
   const options = [...new Set(["invitation", "domain", "open", chosen])].map((value) => {
     const disabled = value === "domain" && !hasMail;
     return el(
@@ -123,7 +116,7 @@ function registrationFields(settings, chosen, hasMail) {
       el(
         "span",
         {},
-        el("b", { text: t(`setup.who.${value}`) }),
+        el("b", { text: t(`registration.${value}`) }),
         el("small", { text: t(disabled ? "setup.needsMail" : `setup.who.${value}.hint`) }),
       ),
     );
@@ -131,24 +124,19 @@ function registrationFields(settings, chosen, hasMail) {
   const node = el(
     "fieldset",
     { class: "setup-options" },
-    el("legend", { text: t("setup.who") }),
+    el("legend", { text: t("whoRegisters") }),
     options,
-    domainField,
+    domains.node,
   );
   const mode = () => find(node, ":checked").value;
   const update = () => {
-    domainField.hidden = domains.disabled = mode() !== "domain";
+    domains.node.hidden = domains.input.disabled = mode() !== "domain";
   };
-  node.addEventListener("change", update);
-  update();
-  const named = () =>
-    domains.value
-      .split(/[\s,;]+/)
-      .filter(Boolean)
-      .map((each) => each.replace(/^@/, ""));
+  whenChanged([node], update);
+
   return {
     node,
-    read: () => ({ registration: mode(), ...(mode() === "domain" && { mail_domains: named() }) }),
+    read: () => ({ registration: mode(), ...(mode() === "domain" && { mail_domains: domains.read() }) }),
   };
 }
 
@@ -167,8 +155,7 @@ function rules(guide) {
   if (isFirst && !setup.has_members) {
     // Colleagues need to find each other for meetings, but strangers who register themselves must not.
     const suggest = () => directory.suggest(who.read().registration === "open");
-    who.node.addEventListener("change", suggest);
-    suggest();
+    whenChanged([who.node], suggest);
   }
   const limits = limitFields(isFirst ? FIRST_LIMITS : held.space.policy, { ofSpace: true });
   // Rooms have a separate policy. Without a limit in it, rooms could be booked years ahead.
@@ -180,13 +167,12 @@ function rules(guide) {
     fields: [
       who.node,
       ...directory.nodes,
-      el("fieldset", {}, el("legend", { text: t("setup.limits") }), limits.common, limits.rare),
+      fieldset(t("setup.limits"), limits.common, limits.rare),
       guide.limitsRooms && el("p", { class: "note", text: t("setup.roomLimits") }),
     ],
     async save() {
       const body = changedOf(settings, { ...who.read(), ...directory.read() });
-      if (Object.keys(body).length)
-        Object.assign(settings, (await apiRequest("PATCH", SETTINGS, { body })).body);
+      if (Object.keys(body).length) Object.assign(settings, await api.patch(SETTINGS, body));
       guide.hasRules = true;
       const policy = limits.read();
       const horizon_days = Math.max(ROOM_HORIZON_DAYS, policy.horizon_days ?? 0);

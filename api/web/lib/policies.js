@@ -1,0 +1,33 @@
+// Which of a space's booking policies applies to a user. The cluster decides; the page only predicts.
+
+import { spaceOf } from "./spaces.js";
+
+/** Return the policy that a user has in a space without personal limits: the first matching group policy, or else the space's. */
+export const inheritedPolicy = (space, who) =>
+  space.group_policies.find(({ group }) => who?.groups.some(({ id }) => id === group.id))?.policy ??
+  space.policy;
+
+/**
+ * Return the policy that applies to a user and seat: the room policy for a room, else the policy of the user's group,
+ * else the space's default. Returns null for administrators and the space's staff.
+ */
+export function policyOf(space, who, seat) {
+  if (!space || who?.role === "admin" || who?.staff_of.includes(space.id)) return null;
+  if (seat?.capacity) return space.room_policy ?? {};
+  return inheritedPolicy(space, who);
+}
+
+/**
+ * Return whether the user's booking of this seat would need staff approval. The result can be wrong, because per-user
+ * limits are not checked here.
+ */
+export function isApproved({ space_id: id, seat_id: seatId }, who) {
+  const space = spaceOf(id);
+  const seat = space?.seats.find((each) => each.id === seatId);
+  const policy = policyOf(space, who, seat);
+  if (!policy) return false;
+  const zone = seat?.zone;
+  return Boolean(
+    policy.approval_minutes || space.zone_rules.find((each) => each.zone === zone)?.approval_minutes,
+  );
+}
