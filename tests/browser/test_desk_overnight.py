@@ -1,0 +1,27 @@
+"""Browser test of the front desk's New booking in a space that stays open through midnight."""
+
+from __future__ import annotations
+
+from tests.api.test_front_desk import BOOKINGS
+from tests.browser.assertions import expect
+from tests.browser.owners import MONDAY, TUESDAY, called, own_screen
+from tests.browser.test_all_day import office_with_admin_alice
+
+
+async def test_new_booking_runs_past_midnight_until_next_mornings_booking(node, open_page):
+    office = await office_with_admin_alice(node)
+    morning = {"space_id": "berlin", "seat_id": "D1", "starts_at": f"{TUESDAY}T02:00:00+01:00", "slots": 1}
+    await called(node, office.bob, BOOKINGS, morning)
+    page = await own_screen(node, open_page, f"desk?space=berlin&as=list&date={MONDAY}")
+    await expect(page.locator(".desk > .empty")).to_be_visible()
+    await page.get_by_role("button", name="New booking").click()
+    dialog = page.get_by_role("dialog")
+    await expect(dialog.locator("[name=start] option").last).to_have_text("23:00")
+    await dialog.locator("[name=who]").fill("Vera")
+    await dialog.locator("[name=start]").select_option(label="22:00")
+    await dialog.locator("[name=seat]").select_option("D1")
+    await dialog.locator("[name=slots]").select_option("5")
+    await expect(dialog.locator("[name=seat] [value=D1]")).to_have_count(0)
+    await dialog.locator("[name=slots]").select_option("4")
+    await dialog.get_by_role("button", name="Book", exact=True).click()
+    await expect(page.locator("[data-booking]")).to_contain_text("22:00–02:00")
