@@ -147,7 +147,8 @@ class _Site:
         await self.send(
             "", "", "/api/v1/auth/register", {"login": logins[0], "password": "a long pass phrase 0"}
         )
-        model: Any = next(command for command in self.replica.commands[::-1] if hasattr(command, "login_key"))
+        commands: list[Any] = self.replica.commands
+        model = next(command for command in reversed(commands) if hasattr(command, "login_key"))
         for login in logins[1:]:
             user_id = uuid7(self.replica.now_ms())
             await self._execute(replace(model, user_id=user_id, login=login, login_key=login))
