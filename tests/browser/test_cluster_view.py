@@ -89,6 +89,13 @@ async def test_leader_failure_and_recovery_are_shown(cluster: ProcessCluster, op
         await expect(member(page, leader.id)).to_have_attribute("data-role", "silent")
         successor = await cluster.wait_for_leader(not_=leader)
         await expect(page.locator(".ring .node[data-role=leader]")).to_contain_text(successor.id)
+        ring_texts = page.locator(".ring .node[data-role=leader] > text")
+        looks = await ring_texts.evaluate_all(
+            "(all) => all.map((text) => getComputedStyle(text)).map(({ fill, translate }) => fill + translate)"
+        )
+        assert len(looks) == 2 and len(set(looks)) == 1, (
+            "the name and the role stand together on the filled circle"
+        )
         await expect(page.locator(".sightings")).to_contain_text(f"{leader.id} stopped responding")
         await expect(page.locator(".sightings")).to_contain_text(f"{successor.id} became the leader")
     finally:
