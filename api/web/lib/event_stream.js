@@ -107,7 +107,6 @@ async function run(control) {
     try {
       if (!hasLapsed()) await fresh();
       if (hasLapsed()) return; // The stream restarts after the login or the logout.
-
       const answer = await fetch(`${members[at % members.length]}/api/v1/events?${query()}`, {
         headers: bearer(),
         cache: "no-store",

@@ -3,7 +3,6 @@
 export const LATE_ICONS = {
   bell: "M6 16V10a6 6 0 0 1 12 0v6l2 2H4zM10 21h4",
   download: "M12 4v11M7.5 11L12 15.5 16.5 11M5 20h14",
-
   logout: "M14 4H5v16h9M10 12h10M16.5 8.5L20 12l-3.5 3.5",
   print: "M7 9V4h10v5M7 17H4V9h16v8h-3M7 14h10v6H7z",
   refresh: "M19 12a7 7 0 1 1-2-5l2 2M19 4v5h-5",

@@ -77,7 +77,6 @@ function group(container, id) {
     load(body, async () => {
       const { name, members } = await api.get(pathOf(id));
       fill(container.querySelector("h1"), name);
-
       const act = (title, parts) =>
         button(title, async () => {
           if (await form({ title, ...parts })) await draw();

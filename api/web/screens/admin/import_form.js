@@ -138,7 +138,6 @@ export function importForm({ spaces = [], kind = "people", spaceId = "", isFixed
   sync.addEventListener("change", () => file.input.files?.length && look());
   if (isFixed) file.input.addEventListener("change", () => file.input.files?.length && look());
   const checkButton = el("button", { text: t("checkFile") });
-
   return el(
     "form",
     { class: "admin-form card table-import", on: { submit: submitting(look) } },

@@ -89,7 +89,6 @@ async function edit(text, spaceId, redraw) {
       const seen = await api.post(`${PATH}/preview`, body(written()));
       fill(shown, el("b", { text: seen.subject }), el("pre", { tabindex: 0, text: seen.text }));
     });
-
   const done = await form({
     title: nameOf(text.kind),
     send: t("save"),

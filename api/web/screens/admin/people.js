@@ -21,7 +21,6 @@ async function logEverybodyOut() {
   const done = await form({
     title: t("endAll"),
     content: [el("p", { text: t("endAllHint") }), check(t("endAllTokens"), tokens)],
-
     danger: true,
     work: () => api.post("/api/v1/admin/end-sessions", { tokens: tokens.checked }),
   });

@@ -74,7 +74,6 @@ function rotate(newest = { algorithm: "EdDSA", max_age_days: 90 }) {
   const revoke = el("input", { type: "checkbox" });
   return form({
     title: t("keys.rotate"),
-
     content: [
       field(t("keys.algorithm"), algorithm),
       field(t("keys.days"), days),

@@ -156,7 +156,6 @@ export class Company {
 
   row(person) {
     const name = nameOf(person);
-
     const seat = labelOf(this.screen.space.id, person.seat_id);
     return el(
       "li",

@@ -22,7 +22,6 @@ export function suits(space, booking, seat) {
  */
 export function statesFor(space, booking, slots, { id, slots: states, gaps }) {
   if (id !== booking.seat_id || !gaps?.length) return states;
-
   const gapMs = space.room_gap_minutes * 60_000;
   const others = slots.filter(
     (slot, at) => ["taken", "mine"].includes(states[at]) && !gaps.includes(at) && !overlaps(slot, booking),

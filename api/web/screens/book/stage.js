@@ -207,7 +207,6 @@ export class Stage {
 
   whyNothing() {
     const { day, filters, selection } = this.screen;
-
     const showAll = () => {
       filters.search.value = "";
       filters.wanted.clear();

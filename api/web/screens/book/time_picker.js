@@ -30,7 +30,6 @@ export class TimePicker {
     const before = this.drawn;
     if (before.day === day && before.first === first && before.last === last) return;
     this.drawn = { day, first, last, parts: before.day === day ? before.parts : partsOf(day, longest) };
-
     const ahead = [...day.slots.keys()].slice(day.ahead);
     if (before.day !== day) {
       setOptions(

@@ -110,7 +110,6 @@ function member(seat, answers, statuses, leader, leaderId, commit) {
           : voter
             ? "follower"
             : "learner",
-
     lag: heard && match !== null ? Math.max(0, commit - match) : null,
   };
 }

@@ -93,7 +93,6 @@ export async function assign({ space, date }, person = null) {
       ),
       days.node,
     ],
-
     work: async () => {
       const { id } = await who.read();
       const dates = { from: from.value, until: until.value || null, weekdays: days.read() };
@@ -151,7 +150,6 @@ async function end(assignment) {
   const ended = await form({
     title: words("end"),
     content: [el("p", { text: what }), field(translate("mine.awayTo"), until, words("endHint"))],
-
     danger: true,
     work: () =>
       until.value ? api.patch(pathOf(assignment), { until: until.value }) : api.delete(pathOf(assignment)),

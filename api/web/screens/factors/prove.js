@@ -64,7 +64,6 @@ async function prove(hint, readOptions, send) {
     submit,
     el("p", { class: "quiet", text: translate("factors.lost") }),
   );
-
   const box = dialog({ title: translate("factors.prove"), content: form, over: true });
   (usable ? byPasskey : code).focus();
   await whenClosed(box);

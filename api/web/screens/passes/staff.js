@@ -68,7 +68,6 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
   ];
   return form({
     title: translate("passes.grant"),
-
     content: [
       groups.length > 0 && field(translate("passes.for"), holder),
       !member && person,
@@ -153,7 +152,6 @@ function show(container, { user_id: userId }) {
     const picker = personPicker({ guests: false });
     const found = await form({
       title: translate("passes.find"),
-
       content: picker.node,
       work: picker.read,
     });

@@ -229,7 +229,6 @@ export class Week {
     const state = `${space.revision} ${space.id} ${data.starts} ${data.ends}`;
     if (state === this.hoursState) return;
     this.hoursState = state;
-
     const open = [...Object.values(space.hours).filter(Boolean), space];
     const [opens, closes] = [
       Math.min(...open.map((day) => minutesOf(day.opens))),
