@@ -99,7 +99,7 @@ async def book_on_plan(phone: Page, recording: film.Film) -> None:
     await recording.tap(teammate)
     await asyncio.sleep(1)
     await recording.tap(bar(phone).locator(".main"))
-    await expect(phone.locator(".book-tile[data-state=mine][aria-pressed=true]")).to_be_visible()
+    await expect(bar(phone).get_by_role("heading")).to_contain_text("Booked")
     await asyncio.sleep(1.5)
 
 

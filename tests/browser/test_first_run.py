@@ -23,7 +23,7 @@ from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, go
 DRAWING = png(900, 500)
 OFFICES = {
     "en": ("Mission Street Hub", "Desk 1-Desk 36\nPhone booth 1-4", "Desk 7"),
-    "ru": ("Офис на Неве", "Стол 1–20, А1-А16, Б7, В7\nКабинка 1, Кабинка 2", "Стол 7"),
+    "ru": ("Офис на Неве", "Стол 1–20, А1-А16, Б7, В7\nКабинка 1, Кабинка 2", "А7"),
 }
 
 

@@ -67,7 +67,6 @@
     - heading "Calendar subscription" [level=2]
     - paragraph: Create a private link and subscribe to it in your calendar app to see bookings there. Anyone with the link can see them, so don’t share it.
     - paragraph: Google refreshes every 12 to 24 hours, Outlook every few hours, and Apple as often as you choose.
-    - list
     - text: Bookings to show
     - combobox "Bookings to show":
       - option "My bookings" [selected]
