@@ -37,8 +37,9 @@ from tests.node import (
 )
 from tests.node.test_collector import Walked, walked
 from tests.node.test_member import Trio, trio
+from tests.skipped_waits import skipped_waits
 
-__all__ = ["real_clock_afterwards", "trio", "walked"]
+__all__ = ["real_clock_afterwards", "skipped_waits", "trio", "walked"]
 
 both = pytest.mark.parametrize("guarded", [True, False])
 
