@@ -9,7 +9,9 @@ from unittest.mock import patch
 import msgspec
 import pytest
 
+from deskraft.api.app import SERVICES
 from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport.request_budget import RequestBudget
 from deskraft.node.replica import OutcomeUnknownError
 from tests.api.conftest import Node, expect_problem
 
@@ -78,6 +80,8 @@ async def test_book_endpoint_requires_space_id_only_if_seat_id_is_ambiguous(node
 
 async def test_exactly_one_of_100_concurrent_bookings_succeeds(node: Node) -> None:
     token = await node.user()
+    # With clocks that stand at zero, a slow machine refuses none of the requests as overload.
+    node.client.app[SERVICES].request_budget = RequestBudget(float, float)
     answers = await asyncio.gather(*(node.post(BOOKINGS, AT_TEN, token) for _ in range(100)))
     assert sorted(answer.status for answer in answers) == [201] + [409] * 99
     taken = next(answer for answer in answers if answer.status == 409)
