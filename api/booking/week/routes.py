@@ -22,7 +22,8 @@ from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.hidden_zones import HiddenZones
 from deskraft.api.core.views.people import shown_to
 from deskraft.api.core.views.serializers import booking_view, is_retired
-from deskraft.statemachine.accounts.choices.rules import is_undecided
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import Space
@@ -107,13 +108,20 @@ async def week(context: RequestContext, _: None) -> web.Response:
             break
     has_booked |= any(booking.user_id == user_id for day in days for booking in day.bookings)
     clocks = _clock(hours.opens_minutes), _clock(hours.closes_minutes)
-    visibility = shown_to(state, reader.id), is_undecided(state, reader.id)
+    visibility = shown_to(state, reader.id), _is_undecided(state, reader.id)
     return json_response(
         MyWeekView(
             space.id, space.timezone, *clocks, usual_id or None, has_booked, len(team), *visibility, days
         ),
         context.index,
     )
+
+
+def _is_undecided(state: State, user_id: str) -> bool:
+    """Return whether the user is still to be told or asked who sees where they sit. Older rules cannot store the answer."""
+    choices = state.accounts.choices.get(user_id) or OwnChoices(user_id)
+    has_chosen = choices.shown_by == "user" or (choices.shown_to and not choices.shown_by)
+    return state.version >= gates.VISIBILITY_CONFIRMED and not has_chosen
 
 
 def _clock(minutes: int) -> str:

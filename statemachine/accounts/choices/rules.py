@@ -104,13 +104,6 @@ def give_defaults(tables: Tables, user_id: str) -> None:
         tables.accounts.put_choices(OwnChoices(user_id, shown_to=shown_to, shown_by="default"))
 
 
-def is_undecided(tables: Tables, user_id: str) -> bool:
-    """Return whether the user is still to be told or asked who sees where they sit. Older rules cannot store the answer."""
-    choices = tables.accounts.choices.get(user_id) or OwnChoices(user_id)
-    has_chosen = choices.shown_by == "user" or (choices.shown_to and not choices.shown_by)
-    return tables.version >= gates.VISIBILITY_CONFIRMED and not has_chosen
-
-
 @rule(SetListed, by_token=True, step_up=False)
 def set_listed(tables: Tables, context: ApplyContext, envelope: Envelope, command: SetListed) -> Outcome:
     """Hide or show the caller in the user directory."""
