@@ -48,6 +48,43 @@ def test_replaced_address_is_free_for_the_next_prover_from_rules_version_6(versi
     assert life.world.state.notifications.imported_address("ada") == (NEW if version == 6 else OLD)
 
 
+@pytest.mark.parametrize(("version", "address"), [(5, None), (6, NEW)])
+def test_listed_address_replaces_one_that_another_user_proves_from_rules_version_6(
+    version: int, address: str | None
+) -> None:
+    life = Life(version)
+    assert life.do(
+        ImportPeople((NewPerson("ann", "ann", "ann", address=OLD, listing=Listing(address=NEW)),))
+    ).ok
+    assert life.do(SetNotifications(NEW, "en", (), 0), "ann").ok
+    assert life.do(SetNotifications(OLD, "en", (), 0)).ok
+    assert life.do(ConfirmAddress(OLD)).ok
+    assert (life.world.state.notifications.imported_address("ann") or None) == address
+
+
+@both_versions
+def test_going_back_to_a_replaced_address_needs_a_code_from_rules_version_6(version: int) -> None:
+    life = with_ada(version)
+    assert life.lists("ada", NEW).ok
+    assert life.do(SetNotifications(OLD, "en", (), 0), "ada").ok
+    assert life.world.state.notifications.settings["ada"].next_address == (OLD if version == 6 else "")
+
+
+@both_versions
+def test_row_without_the_listed_address_is_a_change_from_rules_version_6(version: int) -> None:
+    assert with_ada(version).lists("ada", "").result.changed == (version == 6)
+
+
+@pytest.mark.parametrize(("version", "address"), [(5, ""), (6, OLD)])
+def test_returner_gets_an_address_back_from_rules_version_6(version: int, address: str) -> None:
+    life = with_ada(version)
+    assert lists(life, blocked=True) == "ok"
+    assert life.lists("max", OLD).ok
+    assert life.lists("max", NEW).ok
+    assert life.lists("ada", OLD).ok
+    assert life.world.state.notifications.imported_address("ada") == address
+
+
 def test_row_takes_an_active_persons_address_only_if_it_says_so() -> None:
     life = with_ada(6)
     assert life.lists("bob", OLD).code == "import-refused"
@@ -89,6 +126,14 @@ def test_only_visible_changes_count_as_updates_from_rules_version_6(
     people = (
         NewPerson(login, login, login, display_name=name, listing=Listing(is_synced=True)) for login in logins
     )
+    assert life.do(ImportPeople(tuple(people))).code == code
+
+
+@pytest.mark.parametrize(("version", "code"), [(5, "ok"), (6, "malformed")])
+def test_rows_without_a_listing_count_as_updates_from_rules_version_6(version: int, code: str) -> None:
+    life, logins = Life(version), [f"user{number}" for number in range(MAX_IMPORTED_UPDATES + 1)]
+    assert life.do(ImportPeople(tuple(NewPerson(login, login, login) for login in logins))).ok
+    people = (NewPerson(f"new-{login}", login, login, address=f"{login}@corp.example") for login in logins)
     assert life.do(ImportPeople(tuple(people))).code == code
 
 
