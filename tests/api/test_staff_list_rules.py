@@ -280,6 +280,23 @@ async def test_changes_by_hand_stay_until_the_cell_changes(node):
     )
 
 
+@pytest.mark.parametrize("order", [1, -1])
+async def test_namesake_who_gets_an_active_persons_old_address_is_asked_about(node, order):
+    await night(node, row())
+    table = HEAD + OTHERS + "".join([row(address=NEW), row(2)][::order])
+    await answered(node, table, "new", sync=True)
+    namesakes = {login: each[1] for login, each in accounts(node).items() if each[0] == "Ida Falk"}
+    assert (namesakes.pop("ida"), list(namesakes.values())) == (NEW, [IDA])
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("name", ["Ida Falk", "Ida Horn"])
+async def test_person_with_two_jobs_keeps_one_account_when_name_and_address_change(node, name, order):
+    await night(node, row(), row(2, team="Design"))
+    view = await night(node, *[row(1, name, NEW), row(2, name, NEW, "Design")][::order])
+    assert (tally(view)[:3], accounts(node)["ida"]) == ((0, 1, 0), (name, NEW, ("design", "sales"), False))
+
+
 async def test_first_list_after_the_upgrade_fits_one_request(node):
     table, node.replica.state.version = staff(*range(MAX_IMPORTED_UPDATES + 1)), 5
     await send(node, "people", table)
