@@ -122,7 +122,10 @@ class Office:
         for person in [person for person in self.people if not person.works_here][-1:]:
             self.move(person, self.fresh_address() if self.owner_of(person.address) else person.address)
             person.works_here = person.is_listed = True
-            if self.rng.random() < 0.5:
+            # With a new id, the name or the address must be one that a list has shown, or nothing could identify the person.
+            listing = listing_of(self.state, person.user_id)
+            is_recognisable = person.name == listing.display_name or person.address == listing.address
+            if self.rng.random() < 0.5 and is_recognisable:
                 person.employee_id, self.may_ask = f"E{self.number()}", True
 
     def marry(self):
@@ -167,9 +170,14 @@ class Office:
                 if error["code"] == "many-leavers":
                     confirmed[error["question"]] = "block"
                     continue
-                assert error["code"] == "ambiguous-match" and self.may_ask, f"needless error: {error}"
+                assert error["code"] == "ambiguous-match", f"needless error: {error}"
+                person = people[error["line"] - 2]
+                # No account ever gets the id of somebody who was rehired and left again between two lists.
+                listed_id = listing_of(self.state, person.user_id).employee_id
+                is_unknown_leaver = not person.works_here and person.employee_id != listed_id
+                assert self.may_ask or is_unknown_leaver, f"needless question: {error}"
                 user_id = self.state.accounts.users_by_login[error["value"].partition(",")[0]]
-                is_same = people[error["line"] - 2].user_id == user_id
+                is_same = person.user_id == user_id
                 self.answers[error["question"]] = "same" if is_same else "new"
         self.may_ask = False
         assert (await self.node.post(f"{API}/admin/invitations/people", {}, self.admin)).ok
