@@ -36,7 +36,7 @@ class Passes(Machine):
         # Maps a booking id to the minute at which a closure or seat outage first affected the booking.
         self.disrupted = {}
         self.lost = {}  # Maps a booking id to the start minutes of the five-minute intervals that the office took.
-        self.arrived = {}  # Maps a booking id to the minute of its check-in.
+        self.checked_in_at = {}  # Maps a booking id to the minute of its check-in.
         self.expected = set()  # Ids of the bookings that await check-in.
         self.made_by_staff = set()
         self.given = 0
@@ -173,7 +173,7 @@ class Passes(Machine):
         old, new, cause = change.old, change.new, change.cause
         approved = self._approved(old) if old else set()
         if new.checked_in:
-            self.arrived.setdefault(new.id, self.model.now)
+            self.checked_in_at.setdefault(new.id, self.model.now)
         if change.places:
             self.owed[new.id] = self._price(change.wish)
             self.fallback[new.id] = approved
@@ -244,7 +244,7 @@ class Passes(Machine):
                 self.disrupted.setdefault(name, self.model.now)
             if name in self.disrupted and max(minute for _, minute in steps) + 5 <= self.model.now:
                 came_anyway = (
-                    self.disrupted.pop(name) < self.arrived.get(name, 0) and lost == booking.place.time
+                    self.disrupted.pop(name) < self.checked_in_at.get(name, 0) and lost == booking.place.time
                 )
                 if booking.status == "confirmed" and not came_anyway:
                     self.owed[name] = _charged(steps, lost)

@@ -31,6 +31,8 @@ class Undo(Machine):
         answer = self.call(actor, "POST", f"bookings/{booking.id}/restore")
         self.require(may_undo or not answer.ok, Invariant.DIRECT, "restore-despite-staff", booking)
         is_explained = reasons or not may_undo or answer.code in ("series-day-taken", "off-grid")
+        if booking.id not in self.cluster.state.bookings.by_id:  # The booking has been archived.
+            is_explained = answer.code == "booking-cancelled"
         self.require(answer.ok or is_explained, Invariant.MANUAL, f"restore-{answer.code}", booking)
         self.reach(f"restore: {answer.code}")
         if answer.ok:
