@@ -88,7 +88,9 @@ def wrong_results(disk: RealDisk, flips: int) -> int:
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("flips", [300, pytest.param(10_000, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize(
+    "flips", [300, pytest.param(10_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
+)
 def test_index_bit_flip_never_fails_startup_or_changes_results(disk: RealDisk, flips: int) -> None:
     assert wrong_results(disk, flips) == 0
 

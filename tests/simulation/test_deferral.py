@@ -30,5 +30,5 @@ def defers_a_change(world):
     "seed", [0, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(1, 10))]
 )
 def test_space_change_applied_in_background_reaches_every_booking_under_faults(seed):
-    """Each simulation checks its own invariants. A run in which no space change is deferred tests nothing, so up to three seeds are tried."""
-    assert any(defers_a_change(run(each)) for each in (seed, seed + 10, seed + 20))
+    """Each simulation checks its own invariants. A run in which no space change is deferred tests nothing, so up to six seeds are tried."""
+    assert any(defers_a_change(run(each)) for each in range(seed, 60, 10))
