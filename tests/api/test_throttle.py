@@ -157,7 +157,7 @@ async def test_login_is_rejected_if_write_of_attempt_counter_has_unknown_outcome
     with pytest.raises(UnavailableError):
         await guess(here)
     node.replica.failure_after = None
-    assert here.admitting == 0
+    assert not any(local.trying for local in here._uncounted.values())
 
 
 async def test_failed_logins_for_many_usernames_throttle_the_ip_address(
