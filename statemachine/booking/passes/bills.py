@@ -183,6 +183,8 @@ def after_disruption(tables: Tables, booking: Booking) -> Bill:
     If all of its time was lost but the user checked in afterwards, the time counts as used and is not refunded.
     """
     payment = payment_of(tables, booking)
+    if booking.status == "requested" and tables.version >= gates.LOSS_REFUNDED_DURING_CHANGE:
+        booking = approved_booking(tables, booking) or booking
     lost = (
         lost_time.lost_ranges(tables, booking, payment.affected_ms) if booking.status == "confirmed" else []
     )
@@ -191,7 +193,12 @@ def after_disruption(tables: Tables, booking: Booking) -> Bill:
         for entry in tables.bookings.history_of(booking)
     ):
         lost = []
-    return replace(payment, dues=_without_lost(payment.dues, lost), affected_ms=0), "unavailable"
+    return replace(
+        payment,
+        dues=_without_lost(payment.dues, lost),
+        approved_dues=_without_lost(payment.approved_dues, lost),
+        affected_ms=0,
+    ), "unavailable"
 
 
 def _without_lost(dues: Dues, lost: lost_time.Ranges) -> Dues:

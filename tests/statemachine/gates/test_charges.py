@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
@@ -59,6 +60,27 @@ def test_move_keeps_refund_for_past_outage_from_rules_version_5(version: int, da
     break_desk(world)
     world.now_ms = (FREE_CELL + 3 * HOUR) * CELL_MS
     assert world.admin(MoveBooking(booking.revision, world.booking(booking.id, "A2", slots=4))).ok
+    assert spent(world) == days
+
+
+@pytest.mark.parametrize("approved", [True, False])
+@pytest.mark.parametrize(("version", "days"), [(5, 1), (6, 0)])
+def test_lost_time_is_refunded_while_a_free_extension_waits_from_rules_version_6(
+    version: int, days: int, approved: bool
+) -> None:
+    world = selling(version)
+    booking = world.booked()
+    world.now_ms = FREE_CELL * CELL_MS
+    for slots, policy in (2, Policy()), (4, Policy(approval_minutes=1440)):
+        assert world.revise(policy=policy).ok
+        booking = world.do(
+            MoveBooking(booking.revision, world.booking(booking.id, slots=slots)), session="s-ann"
+        ).result
+    assert booking.status == "requested"
+    break_desk(world)
+    world.now_ms += HOUR * CELL_MS
+    world.batch()
+    assert world.admin(AnswerRequest(booking.id, approved)).ok
     assert spent(world) == days
 
 

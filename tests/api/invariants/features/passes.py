@@ -243,11 +243,12 @@ class Passes(Machine):
             if booking.place.end > self.model.now and lost:
                 self.disrupted.setdefault(name, self.model.now)
             if name in self.disrupted and max(minute for _, minute in steps) + 5 <= self.model.now:
-                came_anyway = (
-                    self.disrupted.pop(name) < self.checked_in_at.get(name, 0) and lost == booking.place.time
-                )
-                if booking.status == "confirmed" and not came_anyway:
-                    self.owed[name] = _charged(steps, lost)
+                came_later = self.disrupted.pop(name) < self.checked_in_at.get(name, 0)
+                place = self.model.approved_place(booking)
+                if place and not (came_later and lost == place.time):
+                    self.owed[name] = _charged(self.owed[name], lost)
+                    if name in self.fallback:
+                        self.fallback[name] = _charged(self.fallback[name], lost)
                     self.reach("lost time refunded", self.owed[name] != steps)
 
     def _check_each_booking(self):
