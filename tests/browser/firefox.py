@@ -103,7 +103,7 @@ class Firefox:
 
     async def type(self, text: str) -> None:
         """Type the text into the focused element."""
-        keys = [{"type": kind, "value": email} for email in text for kind in ("keyDown", "keyUp")]
+        keys = [{"type": kind, "value": key} for key in text for kind in ("keyDown", "keyUp")]
         await self._act({"type": "key", "id": "keyboard", "actions": keys})
 
     async def _act(self, source: dict[str, Any]) -> None:
