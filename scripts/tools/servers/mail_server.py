@@ -143,7 +143,8 @@ class MailServer:
     async def hang_up(self) -> None:
         """End all connections, and let their clients notice that."""
         for session in self.sessions:
-            if session.transport is not None:
+            # Python 3.11.2 fails to abort a TLS transport that is closed already.
+            if session.transport is not None and not session.transport.is_closing():
                 cast(asyncio.Transport, session.transport).abort()
         await asyncio.sleep(0.005)
 
