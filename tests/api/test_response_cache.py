@@ -138,7 +138,9 @@ async def test_cached_responses_equal_fresh_ones_after_random_changes(node: Node
     assert (await node.post(GROUPS, INITIAL_MEMBERS, admin)).status == 201
     walk = Walk(node, rng)
     kept = services.response_cache, services.features[DayPages], services.booking_texts
-    for step in range(150):
+    for step in range(500):
+        if step >= 150 and min(walk.done[what] for what in KINDS) >= 2:
+            break
         await walk.step()
         for path in rng.sample(READS, 4):
             login = rng.choice((None, *PEOPLE))
