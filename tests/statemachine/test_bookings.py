@@ -6,9 +6,14 @@ import pytest
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, DayGrid, SeatBooked
+from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, OPEN_CELL, TODAY, World, new_space
 from scripts.tools.model.checker import complaints
+
+
+def test_range_that_ends_at_midnight_does_not_touch_the_next_day() -> None:
+    assert [list(days_of(0, CELLS_PER_DAY + more)) for more in (0, 1)] == [[0], [0, 1]]
 
 
 def test_booking_free_seat_updates_state_and_emits_event() -> None:

@@ -128,6 +128,13 @@ def test_booking_cancelled_after_most_of_its_time_counts_against_booking_limit(
     assert office.book("b2", start=TEN + HOUR).code == ("ok" if minutes == 10 else code)
 
 
+def test_gap_applies_before_a_later_booking_too() -> None:
+    office = Office(gap_minutes=90)
+    assert office.book("b1", start=TEN + 3 * HOUR).ok
+    assert office.book("b2", start=TEN + HOUR).code == "too-close"
+    assert office.book("b3", start=TEN).ok
+
+
 def test_leaving_early_ignores_the_cutoff_and_frees_the_rest_of_the_quota() -> None:
     office = Office(weekly_minutes=240, cancel_cutoff_minutes=60)
     office.booked(slots=4)

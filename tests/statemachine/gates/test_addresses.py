@@ -5,6 +5,11 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.password_recovery.model import AskReset, FinishReset
+from deskraft.statemachine.accounts.personal_invitations.model import (
+    AcceptInvitation,
+    InvitePeople,
+    PersonalLink,
+)
 from deskraft.statemachine.accounts.sso.model import AnswerApplicant, UnlinkIdentity
 from deskraft.statemachine.accounts.users.model import SetBlocked, SetRole
 from deskraft.statemachine.booking.rooms.model import DeclineMeeting, Invitations, Invitee, SetAttendees
@@ -66,6 +71,13 @@ def test_administrators_hear_of_an_applicant_from_rules_version_6(version: int, 
     assert life.sign_on(ADA, "new", marked=False).code == "sso-approval-needed"
     events = (event for _, event in life.world.applied.events)
     assert [event.user_id for event in events if isinstance(event, ApplicantsWaiting)] == notified
+
+
+def test_correcting_an_imported_address_ends_the_invitation() -> None:
+    life = with_ada()
+    assert life.do(InvitePeople("batch", (PersonalLink("ada", b"s" * 32),), BURST_MS, True, "en")).ok
+    assert life.do(ImportPeople((NewPerson("unused", "ada", "ada", address="right@corp.example"),))).ok
+    assert not life.world.do(AcceptInvitation(b"s" * 32, "hash")).ok
 
 
 def test_correcting_an_imported_address_ends_the_reset_link() -> None:
