@@ -114,6 +114,8 @@ async def join(node, open_page, link, username, **options):
     await page.locator("main [name=new]").fill(PASSWORD)
     await page.locator("main button[type=submit]").click()
     await expect(page.locator("#account")).to_be_visible()
+    # The page moves on to Book after the log-in, which would undo a navigation of the test's own.
+    await expect(page.locator(".view-book h1").first).to_be_visible()
     return page
 
 
