@@ -213,7 +213,7 @@ def _shut_down(stage: Stage) -> None:
             "test ! -e /opt/deskraft; find /etc /var/lib -name 'deskraft*'; ps -u deskraft -o args= || true",
         )
         expect(not left, f"left on host {number}: {left}")
-    # The hosts share one network namespace, so these rules would separate the next cluster's members.
+    # The hosts share one network namespace, so their firewall rules would outlive them and block the next cluster.
     stage.hosts.shell(LATER[0], "nft flush ruleset")
 
 

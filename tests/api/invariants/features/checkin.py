@@ -107,7 +107,7 @@ class CheckIn(Machine):
                 if not self.model.spaces[booking.place.space].grace:
                     deadlines.append(EXEMPT)  # A grace period of 0 disables no-show releases.
                 elif self.model.lost(self.model.approved_place(booking)):
-                    # The grace period starts again once the closure or seat outage is over, not after a later cluster outage.
+                    # The closure or seat outage has postponed these deadlines, so `after_outage` must not restart them.
                     deadlines[:] = [*(each._replace(restarted=True) for each in deadlines), EXEMPT]
                 self.require(now < max(deadlines).minute, Invariant.CHECK_IN, "no-show-stays", booking)
 
