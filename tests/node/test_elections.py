@@ -15,7 +15,7 @@ import pytest
 from deskraft.node.errors import FailStopError
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.core import Core
-from deskraft.node.raft.election import COURTESY_SECONDS
+from deskraft.node.raft.election import COURTESY_SECONDS, ELECTION_SECONDS, RETRY_SECONDS
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
 from scripts.tools.members.stepped_cluster import STEP_SECONDS
 
@@ -525,3 +525,15 @@ def test_leader_keeps_serving_if_leadership_transfer_fails(monkeypatch: pytest.M
         refuses += leader.draining
     assert leader.guard.leading
     assert 0 < refuses < 600 / 4
+
+
+def test_resumed_follower_waits_for_messages_before_it_starts_a_pre_vote() -> None:
+    """After a pause the leader's heartbeats may be waiting unread, so an expired timeout does not count at once."""
+    table = Table()
+    follower = table.followers(table.bootstrapped())[0]
+    table.now += 2 * ELECTION_SECONDS[1]
+    table.nodes[follower].turn()
+    assert not table.take(m.PreVote, follower)
+    table.now += RETRY_SECONDS[1] + STEP_SECONDS
+    table.nodes[follower].turn()
+    assert table.take(m.PreVote, follower)

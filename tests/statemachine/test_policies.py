@@ -23,6 +23,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import GroupPolicy, Limit, Policy, SpaceRules
 from deskraft.statemachine.state import restore
+from deskraft.statemachine.versions import MIN_VERSION, VERSION
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -299,13 +300,15 @@ ACTS = st.tuples(
 
 
 @pytest.mark.system
+@pytest.mark.parametrize("version", [MIN_VERSION, VERSION])
 @settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(_policies, st.sampled_from(["space", "group", "person"]), st.lists(ACTS, max_size=25))
 def test_no_booking_method_exceeds_limit(
-    policy: Policy, whose: str, acts: list[tuple[str, str, str, int, int, int, int]]
+    version: int, policy: Policy, whose: str, acts: list[tuple[str, str, str, int, int, int, int]]
 ) -> None:
     """The limit is set on the space, on a group that contains both users, or on each user."""
     world = limited_for(whose, policy)
+    world.state.version = version
     for number, act in enumerate(acts):
         before = dict(world.state.bookings.by_id)
         outcome = carry_out(world, number, *act)
