@@ -148,6 +148,15 @@ class Bench(SteppedMember):
         self.pipeline.receive(LEADER, m.encode(m.SnapshotChunk(snapshot_files.snapshot_name(index), 0, data)))
 
 
+def with_journal() -> Bench:
+    """Return a member whose term is durable, so that it may fetch a snapshot."""
+    bench = Bench()
+    bench.pipeline.receive(LEADER, m.encode(m.TermNotice(1)))
+    bench.pipeline.turn()
+    bench.sync()
+    return bench
+
+
 def test_ack_is_sent_only_after_its_journal_frame_is_synced() -> None:
     """An acknowledgement waits until the entries that it covers are durable.
 
@@ -191,7 +200,7 @@ def test_heartbeat_wakes_raft_loop_only_if_its_term_is_stale() -> None:
 
 def test_snapshot_install_replaces_lagging_log() -> None:
     """The pipeline halts during the install, resumes with a new core, and reports completion to the sender."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 5, commit_index=5)
     old = bench.pipeline.core
     data = bench.offer(8)
@@ -212,7 +221,7 @@ def test_snapshot_install_replaces_lagging_log() -> None:
 
 def test_replaced_state_is_freed_without_garbage_collection() -> None:
     """The garbage collector never visits long-lived objects, and a state can take a gigabyte, so no reference cycle may keep it alive."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 5, commit_index=5)
     old = bench.pipeline.core
     state = weakref.ref(old.state)
@@ -229,7 +238,7 @@ def test_replaced_state_is_freed_without_garbage_collection() -> None:
 
 def test_log_that_matches_snapshot_is_kept() -> None:
     """Entries after the snapshot were acknowledged and may have been committed as a result, so they stay (Raft, figure 13, rule 6)."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 10, commit_index=5)
     old = bench.pipeline.core
     data = bench.offer(8)
@@ -247,7 +256,7 @@ def test_log_that_matches_snapshot_is_kept() -> None:
 
 def test_log_that_conflicts_with_snapshot_is_replaced() -> None:
     """Uncommitted entries from a deposed leader are discarded."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 10, commit_index=5)
     data = bench.offer(8, term=2)
     bench.fetch(8, data)
@@ -258,7 +267,7 @@ def test_log_that_conflicts_with_snapshot_is_replaced() -> None:
 
 def test_downloaded_snapshot_is_discarded_if_log_has_passed_its_index() -> None:
     """The log passed the snapshot's index during the transfer, so the pipeline neither halts nor installs the snapshot."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 5, commit_index=5)
     data = bench.offer(8)
     bench.fetch(8, data[:100])
@@ -272,7 +281,7 @@ def test_downloaded_snapshot_is_discarded_if_log_has_passed_its_index() -> None:
 
 def test_local_snapshot_supersedes_partial_download_at_same_index() -> None:
     """The log reaches the index of the snapshot being fetched. Both snapshots have the same file name, so their writes must not interleave."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 5, commit_index=5)
     data = bench.offer(8)
     bench.fetch(8, data[:100])
@@ -335,7 +344,7 @@ def test_snapshot_install_waits_for_local_snapshot_to_abort() -> None:
 @pytest.mark.parametrize("step", range(4))
 def test_fail_stop_aborts_snapshot_install(step: int) -> None:
     """After a fail-stop at any step of the install, no further step runs."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 5, commit_index=5)
     bench.fetch(8, bench.offer(8))
     seen: list[dict[str, bytes]] = []
@@ -470,7 +479,7 @@ def test_background_work_waits_briefly_for_a_write_in_flight(commit_index: int, 
 
 def test_snapshot_install_cancels_state_checksum() -> None:
     """The view being hashed belongs to the state that the install has replaced."""
-    bench = Bench()
+    bench = with_journal()
     bench.append(2, 5, commit_index=5)
     old = bench.pipeline.core
     old.consistency.applied(consistency_check.CHECK_EVERY_ENTRIES)
@@ -603,7 +612,7 @@ def test_in_memory_log_is_bounded_by_state_size(
 
 
 def test_snapshot_offer_received_before_connection_is_ready_is_accepted_afterwards() -> None:
-    bench = Bench()
+    bench = with_journal()
     pipeline, name = bench.pipeline, snapshot_files.snapshot_name(50)
     pipeline.core.link_down(LEADER)
     pipeline.receive(LEADER, m.encode(m.SnapshotOffer(1, name, 50, 1)))
@@ -611,3 +620,19 @@ def test_snapshot_offer_received_before_connection_is_ready_is_accepted_afterwar
     pipeline.turn()
     bench.fetch(50, b"x")
     assert pipeline.halted, "the whole file was accepted, and its installation has begun"
+
+
+def test_new_member_fetches_no_snapshot_before_its_journal_exists() -> None:
+    """After a crash, a snapshot without a journal looks like lost data, and the member would refuse to start."""
+    bench = Bench()
+    bench.append(2, 2, commit_index=1)
+    data = bench.offer(8)
+    bench.fetch(8, data)
+    bench.pipeline.turn()
+    assert not bench.sequences
+    assert not any(isinstance(message, m.SnapshotWant) for _, message in bench.sent)
+    bench.sync()
+    bench.pipeline.turn()
+    bench.fetch(8, data)
+    bench.carry_out()
+    assert bench.pipeline.snapshots_installed == 1
