@@ -55,7 +55,8 @@ def keep(result: Mapping[str, Any], product: str, commit: str, path: Path = STOR
         "product": product,
         "verdict": result["verdict"],
         "violations": len(result["violations"]),
-        "violated": result["violations"][:10],
+        # The lines after the first are the nodes' logs, which stay in the run's report.
+        "violated": [text.partition("\n")[0] for text in result["violations"][:10]],
         "seconds": plan["seconds"],
         "members": plan["members"],
         "network": plan["network"],
