@@ -19,6 +19,8 @@ from scripts.tools.release.surface.model import Break, Node, compare, shape
 from scripts.tools.release.surface.nodes import PASSWORD, Nodes
 
 SCRIPT = Path(__file__).with_name("session.txt")
+# This step counts as marked with `~`, which a released line cannot gain: it lists a booking only if `{day1}` is a holiday.
+HOLIDAYS_STEP = "admin: space holidays roof DE {year} --dry-run"
 
 
 class Step(Struct, frozen=True):
@@ -128,7 +130,8 @@ def breaks(old: list[Step], new: list[Step]) -> Iterator[Break]:
             problem = after.output.fixed.get("problem", "no problem")
             yield Break(place, f"exit code changed from {before.exit_code} to {after.exit_code} ({problem})")
         else:
-            expected = _where_filled(before.output, after.output) if before.line[0] == "~" else before.output
+            varies = before.line[0] == "~" or before.line == HOLIDAYS_STEP
+            expected = _where_filled(before.output, after.output) if varies else before.output
             yield from compare(expected, after.output, place)
 
 
