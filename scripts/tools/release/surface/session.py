@@ -19,7 +19,8 @@ from scripts.tools.release.surface.model import Break, Node, compare, shape
 from scripts.tools.release.surface.nodes import PASSWORD, Nodes
 
 SCRIPT = Path(__file__).with_name("session.txt")
-# This step counts as marked with `~`, which a released line cannot gain: it lists a booking only if `{day1}` is a holiday.
+# This step lists a booking only if `{day1}` is a holiday, so its list may be empty, as in the steps marked with `~`.
+# The mark cannot be added in session.txt, because released lines never change.
 HOLIDAYS_STEP = "admin: space holidays roof DE {year} --dry-run"
 
 
