@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 from collections.abc import Iterator
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -19,9 +19,16 @@ from scripts.tools.release.surface.model import Break, Node, compare, shape
 from scripts.tools.release.surface.nodes import PASSWORD, Nodes
 
 SCRIPT = Path(__file__).with_name("session.txt")
-# This step lists a booking only if `{day1}` is a holiday, so its list may be empty, as in the steps marked with `~`.
-# The mark cannot be added in session.txt, because released lines never change.
-HOLIDAYS_STEP = "admin: space holidays roof DE {year} --dry-run"
+# Unrecorded steps that run before a line, so that its output has the same structure on every date.
+# They cannot be added to session.txt, because released lines keep their positions.
+PREPARATIONS = {
+    "admin: space holidays roof DE {year} --dry-run": (
+        "admin: space policy roof --horizon-days 200",
+        "bob: book R2 {holiday} 12:00 --space roof",
+        "admin: space policy roof --horizon-days 60",
+    ),
+}
+GERMAN_HOLIDAYS = ((1, 1), (5, 1), (10, 3), (12, 25))  # The month and day of holidays with a fixed date.
 
 
 class Step(Struct, frozen=True):
@@ -51,34 +58,41 @@ def run(main: click.Command, nodes: Nodes, lines: list[str]) -> Iterator[Step]:
     """
     values = _initial_values(nodes)
     for line in lines:
-        user, _, rest = line.lstrip("~?").partition(": ")
-        command, _, kept = rest.partition(" -> ")
-        command, _, redirection = command.partition(" > ")
-        if "{mailed_code}" in command:
-            values["mailed_code"] = nodes.mailed(r"\b[0-9A-Z]{5}-[0-9A-Z]{5}\b")
-        words = [word.format_map(values) for word in shlex.split(command)]
-        environment: dict[str, str | None] = {
-            "XDG_CONFIG_HOME": str(nodes.folder / "users" / user),
-            "DESKRAFT_SERVER": ",".join(nodes.urls),
-            "DESKRAFT_PASSWORD": PASSWORD,
-        }
-        while variable := re.fullmatch(r"([A-Z_]+)=(.*)", words[0]):
-            environment[variable[1]] = variable[2]
-            del words[0]
-        result = CliRunner().invoke(main, words if redirection else [*words, "--json"], env=environment)
-        if redirection:
-            file = Path(redirection.format_map(values))
-            file.touch(0o600)
-            file.write_text(result.stdout, encoding="utf-8")
-        documents = _documents(result.stdout)
-        output = shape(documents)
-        if not isinstance(result.exception, SystemExit | None):
-            output = Node(fixed={"exception": type(result.exception).__name__})
-        elif result.exit_code and documents and "type" in documents[0]:
-            output.fixed["problem"] = documents[0]["type"]
-        for name, _, key in (each.partition("=") for each in kept.split()):
-            values[name] = str(documents[0].get(key, "missing")) if documents else "missing"
-        yield Step(line, result.exit_code, output)
+        for preparation in PREPARATIONS.get(line, ()):
+            _run_line(main, nodes, preparation, values)
+        yield _run_line(main, nodes, line, values)
+
+
+def _run_line(main: click.Command, nodes: Nodes, line: str, values: dict[str, str]) -> Step:
+    """Run one line, and add the variables that it keeps to `values`."""
+    user, _, rest = line.lstrip("~?").partition(": ")
+    command, _, kept = rest.partition(" -> ")
+    command, _, redirection = command.partition(" > ")
+    if "{mailed_code}" in command:
+        values["mailed_code"] = nodes.mailed(r"\b[0-9A-Z]{5}-[0-9A-Z]{5}\b")
+    words = [word.format_map(values) for word in shlex.split(command)]
+    environment: dict[str, str | None] = {
+        "XDG_CONFIG_HOME": str(nodes.folder / "users" / user),
+        "DESKRAFT_SERVER": ",".join(nodes.urls),
+        "DESKRAFT_PASSWORD": PASSWORD,
+    }
+    while variable := re.fullmatch(r"([A-Z_]+)=(.*)", words[0]):
+        environment[variable[1]] = variable[2]
+        del words[0]
+    result = CliRunner().invoke(main, words if redirection else [*words, "--json"], env=environment)
+    if redirection:
+        file = Path(redirection.format_map(values))
+        file.touch(0o600)
+        file.write_text(result.stdout, encoding="utf-8")
+    documents = _documents(result.stdout)
+    output = shape(documents)
+    if not isinstance(result.exception, SystemExit | None):
+        output = Node(fixed={"exception": type(result.exception).__name__})
+    elif result.exit_code and documents and "type" in documents[0]:
+        output.fixed["problem"] = documents[0]["type"]
+    for name, _, key in (each.partition("=") for each in kept.split()):
+        values[name] = str(documents[0].get(key, "missing")) if documents else "missing"
+    return Step(line, result.exit_code, output)
 
 
 def _initial_values(nodes: Nodes) -> dict[str, str]:
@@ -95,8 +109,12 @@ def _initial_values(nodes: Nodes) -> dict[str, str]:
     for name, text in tables.items():
         (nodes.folder / f"{name}.csv").write_text(f"{text}\n", encoding="utf-8")
     Image.new("RGB", (320, 200), "white").save(nodes.folder / "plan.png")
+    year = (today + timedelta(days=60)).year
+    holidays = (date(year, month, day) for month, day in GERMAN_HOLIDAYS)
     return values | {
-        "year": str((today + timedelta(days=60)).year),
+        "year": str(year),
+        # Skip the coming week, in which the session sets special hours that a holiday would not replace.
+        "holiday": next(day for day in holidays if day > today + timedelta(days=7)).isoformat(),
         "folder": str(nodes.folder),
         "receiver": nodes.receiver,
         "closed_url": f"http://{nodes.spare[0]}",
@@ -131,8 +149,7 @@ def breaks(old: list[Step], new: list[Step]) -> Iterator[Break]:
             problem = after.output.fixed.get("problem", "no problem")
             yield Break(place, f"exit code changed from {before.exit_code} to {after.exit_code} ({problem})")
         else:
-            varies = before.line[0] == "~" or before.line == HOLIDAYS_STEP
-            expected = _where_filled(before.output, after.output) if varies else before.output
+            expected = _where_filled(before.output, after.output) if before.line[0] == "~" else before.output
             yield from compare(expected, after.output, place)
 
 
