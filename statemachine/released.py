@@ -8,4 +8,5 @@ RELEASED: dict[int, str] = {
     3: "c62186adf46f98d4",
     4: "cd8f3b2e288929a1",
     5: "e7768f83935f42ac",
+    6: "cad08be6b9fcd29b",
 }
