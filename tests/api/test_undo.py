@@ -65,6 +65,17 @@ async def test_waitlist_keeps_the_seat_that_it_was_given(office):
     await refused(office, path, 404, "booking-not-found", office.bob)
 
 
+async def test_refusal_without_alternatives_says_what_to_do(office):
+    await office.grant(2, group_id="team")
+    path = await office.book(2)
+    await office.post(f"{path}/cancel", token=office.alice)
+    await office.post("/api/v1/bookings", office.place(2), office.bob, 201)
+    response = await office.node.post(f"{path}/restore", None, office.alice)
+    problem = await expect_problem(response, 409, "seat-taken")
+    assert not problem.get("alternatives")
+    assert problem["detail"] == "Choose another seat or time."
+
+
 async def test_only_staff_undo_a_cancellation_by_staff(office):
     await office.grant(1)
     clerk = await a_clerk(office.node)
