@@ -62,7 +62,7 @@ def steps_of(version: str, *, is_long: bool) -> list[Step]:
         _benchmark("scaling", "--case scaling --seconds 9"),
         Step(
             "sizes",
-            "./scripts/bench --case growth,worst --only ImportPeople --sizes usual --check",
+            "./scripts/bench --case growth,worst --only ImportPeople --sizes tenfold --check",
             miss=SLOW_BENCHMARK,
         ),
         Step(
