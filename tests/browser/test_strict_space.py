@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, repeat_until, set_hours, tile
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, place
@@ -109,3 +110,37 @@ async def test_waitlist_states_its_cost(node, open_page, needs_pass):
     page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}", device="phone")
     await expect(bar(page).get_by_role("button", name="Wait for any desk")).to_be_visible()
     await expect(bar(page).get_by_text("Your pass is charged")).to_have_count(int(needs_pass))
+
+
+async def open_taken_room(node, open_page):
+    """Open Rooms at a time when the space's only room is taken."""
+    admin = await node.admin()
+    await good(await node.patch(f"{HQ}/seats/B1", {"kind": "room", "capacity": 4}, admin))
+    await booked(node, admin, "B1", TUESDAY, 10)
+    page = await own_screen(node, open_page, f"rooms?date={TUESDAY}&hours=10:00-11:00", device="phone")
+    await expect(page.get_by_role("button", name="Wait for this room")).to_be_visible()
+    return page
+
+
+@pytest.mark.parametrize("needs_pass", [True, False])
+async def test_waitlist_for_a_room_states_its_cost(node, open_page, needs_pass):
+    await node.register("alice")
+    await set_policy(node, passes_required=needs_pass)
+    page = await open_taken_room(node, open_page)
+    await expect(page.get_by_text("Your pass is charged")).to_have_count(int(needs_pass))
+
+
+async def test_room_search_without_room_hours_names_the_missing_pass(node, open_page):
+    await require_passes(node, 5)
+    page = await open_taken_room(node, open_page)
+    await expect(page.locator(".rooms-results")).to_contain_text("Not enough passes")
+
+
+async def test_rooms_are_offered_as_soon_as_room_hours_are_granted(node, open_page):
+    alice = await require_passes(node, 5)
+    page = await open_taken_room(node, open_page)
+    await set_hours(page, "14:00", "15:00")
+    await expect(page.locator("[data-taken-room]")).to_have_count(0)
+    grant = {"user_id": await id_of(node, alice), "unit": "room_hour", "amount": 2}
+    await called(node, await node.admin(), "/api/v1/admin/passes", grant)
+    await expect(page.locator(".rooms-results [data-room=B1]")).to_be_visible()

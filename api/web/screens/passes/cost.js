@@ -36,7 +36,7 @@ function costText({ unit, amount, balance, affordable }, repeats) {
 export function waitlistCostText(place) {
   const space = spaceOf(place.space_id);
   const seat = space?.seats.find(({ id }) => id === place.seat_id);
-  const policy = policyOf(space, user(), seat);
+  const policy = policyOf(space, user()); // The desk policy decides on passes for rooms too.
   if (!policy) return "";
   const zoneRule = space.zone_rules.find((rule) => rule.zone === seat?.zone);
   const isPaid = policy.passes_required || zoneRule?.passes_required;

@@ -81,6 +81,7 @@ class RoomsScreen {
           this.live.soon();
       }),
       followOwn(["deskraft.booking", "deskraft.meeting"], reloadOwn),
+      follow(["deskraft.passes"], () => this.live.soon()),
       onReset(reloadOwn),
     );
     return this.live.stop;

@@ -9,7 +9,7 @@ import { problemText, toast } from "../../lib/ui.js";
 import { field } from "../admin/forms.js";
 import { featuresOf } from "../book/labels.js";
 import { wish } from "../book/requests.js";
-import { summaryOf } from "../book/sentences.js";
+import { reasonOf, summaryOf } from "../book/sentences.js";
 import { lengthOf, TimeChoice } from "../book/time_choice.js";
 import { leaveWaitlist } from "../mine/actions.js";
 import { waitlistCostText } from "../passes/cost.js";
@@ -129,9 +129,11 @@ export class RoomSearch {
       if (turn !== this.turn) return null;
       const rows = (items.length ? items : alternatives).map((offer) => this.offerRow(offer));
       if (!reason) rows.push(...this.takenRows());
+      // The API reports only that a room is taken, even if the user's passes or limits rule out all other times.
+      const refusal = this.hours && day.refusal(this.hours.first, this.hours.last, this.rooms[0]);
       const summary = alternatives.length
         ? note(reason || translate("rooms.taken"), translate("rooms.nearest"))
-        : note(reason || translate("rooms.none"));
+        : note(reason || (refusal ? reasonOf(refusal) : translate("rooms.none")));
       return fill(this.results, !items.length && summary, rows.length && itemList(rows));
     });
   }
