@@ -341,6 +341,14 @@ async def test_every_week_asks_before_it_spends_passes_and_shares_them_between_t
     ]
 
 
+async def test_every_week_explains_a_refusal_of_all_dates(office: Office, open_page: OpenPage) -> None:
+    closure = {"first": office.day(8), "last": office.day(100)}
+    await office.post("/api/v1/admin/spaces/hq/days", closure, status=200)
+    phone = await phone_of(office, open_page)
+    await phone.button("Make it every week").tap()
+    await expect(phone.page.locator(".toast")).to_contain_text("The space is closed at this time.")
+
+
 async def test_booking_past_its_deadline_is_confirmed_first_and_offers_no_cancel(
     office: Office, open_page: OpenPage
 ) -> None:
