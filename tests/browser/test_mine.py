@@ -228,3 +228,18 @@ async def test_page_works_over_plain_http_from_remote_host(
     assert not await page.evaluate("isSecureContext")
     await row(page, booking).get_by_role("button", name="Cancel").click()
     await expect(row(page, booking)).to_have_count(0)
+
+
+async def test_double_click_on_cancel_keeps_the_next_booking(
+    node: Node, open_page: OpenPage, alice: str
+) -> None:
+    first, second, third = [await booked(node, alice, "A1", MONDAY, hour) for hour in (10, 12, 14)]
+    page = await own_screen(node, open_page, "mine")
+    await row_action(row(page, first), "cancel")
+    await expect(row(page, first)).to_have_count(0)
+    await row(page, second).locator("[data-act=cancel]").hover()
+    await page.mouse.down(click_count=2)
+    await page.mouse.up(click_count=2)
+    await row_action(row(page, third), "cancel")
+    await expect(row(page, third)).to_have_count(0)
+    assert await row(page, second).count() == 1
