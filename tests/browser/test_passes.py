@@ -52,7 +52,7 @@ async def test_member_sees_pass_cost_balance_and_ledger(node: Node, open_page: O
     await expect(bar(page).locator("[data-cost]")).to_have_text("Costs 1 desk day. Balance: 1 desk day.")
     await bar(page).locator("button.main").click()
     await expect(bar(page)).to_have_attribute("data-mode", "done")
-    await open_day(page, "hq", TUESDAY)
+    await page.get_by_role("radio", name="24 November").check()
     await expect(tile(page, "A1")).to_have_attribute("data-state", "blocked")
     await page.evaluate("location.hash = '#/mine'")
     await page.get_by_role("link", name="My passes").click()
@@ -141,8 +141,10 @@ async def test_group_books_without_prepaid_passes_only_if_exemption_is_switched_
     await show(page, "space?id=hq&tab=rules")
     save = page.get_by_role("button", name="Save", exact=True)
     await page.get_by_role("switch", name="Require a pass").check()
+    old_save = await save.element_handle()
     await save.click()
     await expect(page.locator("#toasts")).to_contain_text("Saved.")
+    await old_save.wait_for_element_state("hidden")  # The form is replaced after the toast appears.
     assert (await good(await node.get(HQ, admin)))["warnings"] == []
     await page.get_by_role("button", name="Edit: Team").click()
     waiver = page.get_by_role("switch", name="Books without passes")
