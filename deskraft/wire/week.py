@@ -70,7 +70,11 @@ class WeekDayView(Struct, frozen=True):
     waiting: Annotated[bool, Meta(description="The member is on a waitlist of the space.")] = False
     repeats: Annotated[bool, Meta(description="The member has a desk on this day and a week later.")] = False
     in_series: Annotated[
-        bool, Meta(description="The day's desk belongs to a series that goes on for over a week.")
+        bool,
+        Meta(
+            description="The day's desk belongs to a series that goes on for over a week, "
+            "or a series has a desk on this weekday two to four weeks later."
+        ),
     ] = False
 
 

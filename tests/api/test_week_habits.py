@@ -55,6 +55,13 @@ async def test_series_that_skips_next_week_is_still_reported(office: Office) -> 
     assert (first["repeats"], first["in_series"], last["in_series"]) == (False, True, False)
 
 
+@pytest.mark.parametrize(("first_day", "is_reported"), [(16, True), (30, True), (17, False), (37, False)])
+async def test_series_that_begins_after_skipped_weeks_is_reported(office, first_day, is_reported) -> None:
+    await office.book(2, 9)
+    await office.post(SERIES, office.place(first_day, 9, rrule="FREQ=WEEKLY;COUNT=2"), office.alice, 201)
+    assert (await day_of(office, 2))["in_series"] == is_reported
+
+
 async def test_space_that_never_closes_offers_the_working_day(office: Office) -> None:
     query = "?space_id=berlin"
     assert (await offered(office, 2, query))[2:] == ("09:00", "18:00")

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import date, timedelta
+from itertools import islice
 
 from deskraft.api.booking.week.offers import Offers
 from deskraft.api.booking.week.team import (
@@ -21,6 +23,7 @@ from deskraft.wire.bookings import WhoView
 from deskraft.wire.week import FixedDeskView, WeekDayView
 
 MAX_A_DAY = 20  # The most bookings and meetings that one day lists.
+MAX_SKIPPED_WEEKS = 3  # A series that skips more of its first dates does not count as repeating a day.
 
 
 def invitations(state: State, space: Space, user_id: str) -> dict[date, list[Booking]]:
@@ -66,6 +69,8 @@ def day_view(
     bookings.sort(key=lambda booking: (booking.start_cell, booking.id))
     has_desk = any(is_desk(booking) and takes_day(booking) for booking in own)
     next_week = open_cells(space.timezone, WHOLE_DAY, day + timedelta(7))
+    series_goes_on = any(_series_goes_on(state, booking) for booking in own[:MAX_A_DAY] if is_desk(booking))
+    series_follows = has_desk and any(map(is_desk, _later_series_dates(state, space, user_id, day)))
     view = WeekDayView(
         date=day.isoformat(),
         bookings=[
@@ -75,7 +80,7 @@ def day_view(
         team=teammates,
         waiting=_is_waiting(state, user_id, space.id, range(begins, ends)),
         repeats=has_desk and any(map(is_desk, state.bookings.starting_in(user_id, *next_week))),
-        in_series=any(_series_goes_on(state, booking) for booking in own[:MAX_A_DAY] if is_desk(booking)),
+        in_series=series_goes_on or series_follows,
     )
     if has_desk:
         return view
@@ -93,6 +98,14 @@ def _series_goes_on(state: State, booking: Booking) -> bool:
     week_later = booking.start_cell + 7 * CELLS_PER_DAY
     unarchived = filter(None, map(state.bookings.by_id.get, reversed(series.booking_ids)))
     return any(other.status in LIVE and other.start_cell > week_later for other in unarchived)
+
+
+def _later_series_dates(state: State, space: Space, user_id: str, day: date) -> Iterator[Booking]:
+    """Yield the user's dates of a series on this weekday after next week, which a series may skip for a holiday."""
+    for skipped_weeks in range(1, MAX_SKIPPED_WEEKS + 1):
+        cells = open_cells(space.timezone, WHOLE_DAY, day + timedelta(weeks=1 + skipped_weeks))
+        bookings = islice(state.bookings.starting_in(user_id, *cells), MAX_A_DAY)
+        yield from filter(state.bookings.series_of, bookings)
 
 
 def _is_waiting(state: State, user_id: str, space_id: str, cells: range) -> bool:
