@@ -438,3 +438,28 @@ async def test_row_that_applied_without_its_address_finds_its_account_again(node
     assert tally(await holding(node, *rows))[0] == 1
     view = await holding(node, *rows)
     assert (view["held"], tally(view)[:3], await notices(node)) == ([], (0, 0, 0), [1])
+
+
+@pytest.mark.parametrize("was_blocked", [False, True])
+async def test_question_about_a_new_id_stays_open_when_the_person_marries(node, was_blocked):
+    await night(node, row())
+    if was_blocked:
+        await night(node)
+    await night(node, row(2), hold=True)
+    before = accounts(node)
+    married = row(2, "Ida Horn", NEW)
+    for _ in range(2):
+        view = await night(node, married, hold=True)
+        assert codes(view["held"]) == ["ambiguous-match"]
+        assert accounts(node) == before
+    await night(node, married, hold=True, answers={view["held"][0]["question"]: "same"})
+    assert accounts(node).keys() == before.keys()
+    assert (accounts(node)["ida"][0], blocked(node)) == ("Ida Horn", [])
+
+
+@pytest.mark.parametrize("newcomer", [row(3, "Ida Horn", NEW), row(2, "Max Horn", NEW)])
+async def test_question_about_a_new_id_does_not_pass_to_another_person(node, newcomer):
+    await night(node, row())
+    await night(node, row(2), hold=True)
+    view = await night(node, newcomer, hold=True)
+    assert (view["held"], view["added"], blocked(node)) == ([], 1, ["ida"])

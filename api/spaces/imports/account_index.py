@@ -10,7 +10,7 @@ from anyascii import anyascii
 
 from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.spaces.imports.identity import Identity, id_key
+from deskraft.api.spaces.imports.identity import Identity, id_digest_in, id_key
 from deskraft.statemachine.accounts.store import name_key
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.accounts.users.rules import is_blocked
@@ -31,14 +31,18 @@ class AccountIndex:
         self.imported = 0  # The number of those that an import created.
         # The listed accounts that no row matches, each with the words of its name.
         self.missing: dict[str, frozenset[str]] = {}
-        # User ids by "id 7", "address a@b" or "name ada" of the last list, and by "word ada" of a missing person.
+        # User ids by "id 7", "address a@b" or "name ada" of the last list, by "word ada" of a missing person,
+        # and by "held DIGEST" of a held row's stable id.
         self._user_ids: dict[str, tuple[str, ...]] = {}
         # User ids by the lower-case addresses of their active rows in this list.
         self.by_row_address: dict[str, str] = {}
 
     async def build(self) -> None:
-        """Index the accounts that an earlier list has named."""
+        """Index the accounts that an earlier list has named, and those that its held rows may mean."""
         state = self._state
+        for held_row in state.held_rows.by_key.values():
+            for user_id in held_row.user_ids:
+                self._add("held", id_digest_in(held_row.key), user_id)
         async for user_id in paced(list(state.accounts.users), _ACCOUNTS_A_TURN):
             listing = listing_of(state, user_id)
             status = state.accounts.statuses.get(user_id)
@@ -84,6 +88,11 @@ class AccountIndex:
             user = state.accounts.users.get(user_id)
             if user is not None and user.login_key:
                 yield user
+
+    def held_under_id(self, identity: Identity) -> Iterator[User]:
+        """Return the accounts that a held row with this row's stable id may mean."""
+        user_ids = self._find("held", id_digest_in(identity.key))
+        return filter(None, map(self._state.accounts.users.get, user_ids))
 
     def namesakes(self, name: str) -> list[str]:
         """Return the ids of the accounts that have this name, or had it in the last list."""

@@ -47,9 +47,14 @@ class Identity(NamedTuple):
 
     @property
     def key(self) -> str:
-        """A digest by which the row is recognised in the next list, on whatever line it is then."""
-        stable_id = id_key(self.employee_id) if self.has_stable_id else ""
-        return digest_of(self.login, stable_id, self.address, self.name)
+        """Digests of the stable id and of the other parts, by which the next list recognises the row on any line."""
+        id_digest = digest_of(id_key(self.employee_id)) if self.has_stable_id else ""
+        return f"{id_digest}-{digest_of(self.login, self.address, self.name)}"
+
+
+def id_digest_in(key: str) -> str:
+    """Return the digest of the stable id in an `Identity.key`, or an empty string if the row has no such id."""
+    return key.rpartition("-")[0]
 
 
 def digest_of(*texts: str) -> str:
