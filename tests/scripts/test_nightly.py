@@ -40,6 +40,24 @@ def test_verdict_names_failed_and_skipped_tests(tmp_path, monkeypatch, capsys) -
     assert "NOT JUDGED, 1 skipped: no Traefik" in printed
 
 
+def test_summary_of_a_part_has_each_of_its_pytest_runs(tmp_path, monkeypatch) -> None:
+    last_lines = iter(["1 failed", "2 passed"])
+    monkeypatch.setattr(run, "_run", lambda part, *_, **__: setattr(part, "summary", next(last_lines)))
+    part = run.Part("variants", 1)
+    run._variants(part, run.Time(1, 1, tmp_path))
+    assert part.summary == "1 failed; 2 passed"
+
+
+def test_interrupted_part_is_not_judged(tmp_path, monkeypatch, capsys) -> None:
+    def interrupt(*_, **__):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(run, "_run", interrupt)
+    monkeypatch.setattr(run, "NIGHTS", tmp_path)
+    assert run.main(["--only", "api"]) == 1
+    assert "api: NOT JUDGED" in capsys.readouterr().out
+
+
 def test_nightly_run_selects_test_files_that_use_random_seed() -> None:
     chosen = run.drawing("integration", "statemachine")
     assert "tests/statemachine/test_properties.py" in chosen

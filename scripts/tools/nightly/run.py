@@ -77,7 +77,7 @@ class Part:
     name: str
     seed: int
     seconds: float = 0.0
-    summary: str = ""  # The last line of the part's output.
+    summary: str = ""  # The last line that each of the part's commands printed.
     findings: list[str] = field(default_factory=list)
     not_judged: list[str] = field(default_factory=list)  # The reasons of the skipped tests.
 
@@ -183,7 +183,10 @@ def _pytest(part: Part, given: Time, *words: str) -> None:
     report = given.folder / f"{part.name}-{len(list(given.folder.glob(f'{part.name}-*.xml')))}.xml"
     fresh = {seeds.VARIABLE: str(given.seed)}
     options = ["-q", f"--junitxml={report}", *words]
+    earlier_summary = part.summary
     status = _run(part, given, "pytest", *options, environment=fresh)
+    if earlier_summary:
+        part.summary = f"{earlier_summary}; {part.summary}"
     if status not in (0, 1) or not report.exists():
         part.findings.append(f"pytest {' '.join(words)} ended with status {status}: {part.summary}")
         return
@@ -350,6 +353,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             work(part, Time(part.seed, seconds, folder))
         except KeyboardInterrupt:
             interrupted = True
+            part.summary = "NOT JUDGED, because it was interrupted"
         part.seconds = round(time.monotonic() - started, 1)
         del part.findings[MAX_FINDINGS:]
         if interrupted:
