@@ -31,7 +31,7 @@ from tests.browser.people import PASSWORD, Person
 DEMO = yaml.safe_load(SAMPLE.read_text(encoding="utf-8"))
 CLUSTER = {"spaces": DEMO["bootstrap"]["spaces"], "extra": {"cluster": DEMO["cluster"]}}
 MAX_REQUESTS = 9  # Includes one request for the floor drawing.
-# Bytes transferred, including headers. This budget only catches accidents; the nightly run measures the loading time.
+# Bytes transferred, including headers. This budget only catches accidents; each release measures the loading time.
 MAX_BYTES = 180_000
 ICON_BYTES = 600
 FREE = "[data-state=free]"

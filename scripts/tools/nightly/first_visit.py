@@ -1,7 +1,7 @@
 """Measures the demo page's load time: with Lighthouse as a phone and as a desktop, and on a throttled network.
 
-The first run installs Lighthouse into `build/lighthouse`. These timings depend on the machine, so they are part of the nightly
-run; machine-independent figures (requests, bytes, layout shift) are tested in `tests/browser/test_first_visit.py`.
+The first run installs Lighthouse into `build/lighthouse`. These timings depend on the machine, so they are a report on
+demand; machine-independent figures (requests, bytes, layout shift) are tested in `tests/browser/test_first_visit.py`.
 
 `python -m scripts.tools.nightly.first_visit` prints the medians as one line of JSON, then the verdict. `--record` also writes
 them to `docs/results/first-visit.json`. The exit status is 0 if all goals are met.

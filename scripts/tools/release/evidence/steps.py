@@ -42,7 +42,7 @@ class Step:
 
 
 def seed_of(version: str) -> int:
-    """Return the seed of a release. Nobody chooses it, and a repeated step meets the same faults again."""
+    """Return the seed of a release. Nobody chooses it, and a repeated step uses it again."""
     return zlib.crc32(version.encode()) % (1 << 30)
 
 
