@@ -9,4 +9,5 @@ RELEASED: dict[int, str] = {
     4: "cd8f3b2e288929a1",
     5: "e7768f83935f42ac",
     6: "cad08be6b9fcd29b",
+    7: "02eb299e95cf77a1",
 }
