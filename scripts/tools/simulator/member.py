@@ -24,7 +24,7 @@ from deskraft.node.raft.admission import NoPlaceError
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
 from deskraft.node.raft.log import RaftLog
-from deskraft.node.raft.membership import Change, ConfigurationAt
+from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.snapshot_transfer import SnapshotFetcher
 from deskraft.node.storage.group_commit import GROUP_BYTES, Chunk, GroupCommit
 from deskraft.node.storage.snapshot_files import SnapshotHead
@@ -351,10 +351,8 @@ class SimNode(VirtualMember):
     def send(self, peer_id: str, payload: bytes) -> None:
         if self.world.life.is_spoiled(self.node_id) and isinstance(m.decode(payload), m.SnapshotOffer):
             # Do not let a corrupt leader send its snapshot: spreading the bad row would create a wrong majority, which
-            # `node.raft.consistency_check` cannot detect. Transfer leadership through an operator request instead, because a
-            # constantly busy leader can hand over only while it accepts no new commands.
-            assert self.core is not None
-            self.core.changes.request(Change("transfer", ""), lambda *_: None, self.world.clock())
+            # `node.raft.consistency_check` cannot detect.
+            self.world.life.depose(self)
             return
         if self._late:
             self._later(self._late, partial(self.world.send, self.node_id, peer_id, payload))

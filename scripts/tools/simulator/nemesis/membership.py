@@ -29,6 +29,7 @@ MIN_VOTERS = 3  # Operators normally keep at least this many voters.
 ATTEMPT_SECONDS = 0.5
 PATIENCE_SECONDS = 6.0
 REPLACED_SECONDS = 8.0  # Time allowed for a replacement: up to 3.5 s for the operator, then catch-up.
+SUCCESSION_SECONDS = 3.0  # Time allowed for a leadership transfer, or for an election.
 BOLD_SHARE = 0.3  # The probability of attempting a removal below MIN_VOTERS, in runs with `few_voters`.
 STAYS_LEARNER_SHARE = 0.3
 # The probability that a member with a lost disk restarts before the operator has replaced it.
@@ -258,6 +259,24 @@ class Life:
     def is_spoiled(self, node_id: str) -> bool:
         """Return whether the member has simulated memory corruption."""
         return node_id in self._spoiled
+
+    def depose(self, leader: SimNode) -> None:
+        """Replace a corrupt leader, whose snapshot the simulator withholds from a peer that needs it.
+
+        The operator requests a transfer, because a busy leader can hand over only while it accepts no new commands. That fails
+        if the other voters all need the snapshot. Once the faults have ended, the operator then restarts the leader.
+        """
+        world, core = self._world, leader.core
+        assert core is not None
+        core.changes.request(Change("transfer", ""), lambda *_: None, world.clock())
+
+        def restart_if_stuck() -> None:
+            if leader.core is core and core.guard.leading and core.guard.needs_snapshot:
+                world.faults.crash(leader, SUCCESSION_SECONDS)
+                self._asked("restart")("")
+
+        seconds_until_calm = max(world.settings.fault_seconds - world.now, 0.0)
+        world.at(seconds_until_calm + SUCCESSION_SECONDS, restart_if_stuck)
 
     def found_out(self, victim: SimNode) -> None:
         """Wipe and replace a member that has stopped because its corrupt state was detected."""
