@@ -74,6 +74,24 @@ def test_staff_moving_unapproved_booking_after_its_start_does_not_check_owner_in
     assert office.model.bookings[request].status == "released"
 
 
+@pytest.mark.parametrize("approved_at", [10, 10.5])
+@pytest.mark.parametrize("by_moving", [False, True])
+def test_grace_of_request_that_began_in_an_outage_does_not_restart_in_the_next(
+    office, approved_at, by_moving
+):
+    office.set_grace("office", 60)
+    office.set_zones((30, 0))
+    office.go_to(office.at(9.25))
+    request = office.take("ann", "R1", 10, 14)
+    office.go_to(office.at(approved_at), down=True)
+    if by_moving:
+        office.change(request, "A1", 10, 14, by=STAFF)
+    else:
+        office.respond(request, "approve")
+    office.go_to(office.at(approved_at + 1.25), down=True)
+    assert office.model.bookings[request].status == "released"
+
+
 def test_unapproved_booking_move_expires_after_cluster_outage_and_owner_can_check_in(office):
     office.set_grace("office", 15)
     booking = office.take("ann", "A1", 10, 12)

@@ -59,7 +59,7 @@ class CheckIn(Machine):
         if approved and approved.start == new.place.start and not new.checked_in:
             kept = earlier if same_start else []
             approved_late = (
-                not kept and new.place.start < self.model.now and change.cause.action in ("approve", "move")
+                not kept and new.place.start <= self.model.now and change.cause.action in ("approve", "move")
             )
             self.deadlines[new.id] = [*kept, self._deadline(new.place, missed=approved_late)]
 
