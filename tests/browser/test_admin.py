@@ -358,6 +358,22 @@ async def test_public_holidays_and_csv_days_are_added_as_closures(
     await expect(page.locator("main")).to_contain_text("Painting")
 
 
+async def test_past_public_holidays_are_not_offered_as_closures(cluster, open_page):
+    await a_space(await Person.administrator(cluster), "late", "A1")
+    page = await as_admin(open_page, cluster, cold=True)
+    await show(page, "space?id=late&tab=days")
+    await page.clock.set_fixed_time("2024-12-28T12:00:00Z")
+    await page.get_by_role("button", name="Public holidays…").click()
+    await dialog(page).locator("[name=country]").select_option("DE")
+    await dialog(page).locator("[name=year]").select_option("2024")
+    await dialog(page).get_by_role("button", name="Show").click()
+    await expect(dialog(page)).to_contain_text("No public holidays are left in this year")
+    await page.clock.set_fixed_time("2024-12-26T09:00:00Z")
+    await send(page, "Show")
+    await expect(dialog(page)).to_contain_text("Second Day of Christmas")
+    await expect(dialog(page)).not_to_contain_text("Easter")
+
+
 @pytest.mark.nightly  # test_every_view.py checks these views in the light theme
 async def test_admin_views_pass_accessibility_check_on_phone_in_dark_theme_and_russian(
     cluster: ProcessCluster, open_page: OpenPage

@@ -144,6 +144,16 @@ def test_space_holidays_sends_closures_and_lists_countries(
     assert deskraft("space", "holidays", "hq").exit_code == 2
 
 
+@pytest.mark.parametrize(("year", "is_over"), [(2020, True), (2099, False)])
+def test_space_holidays_does_not_claim_to_have_closed_past_days(deskraft, node, year, is_over):
+    node.on(f"POST {HQ}/closures", ok(change()))
+    days = [{"date": f"{year}-12-25", "name": "Christmas Day"}]
+    node.on("GET /api/v1/admin/holidays", ok({"countries": [], "days": days}))
+    output = good(deskraft("space", "holidays", "hq", "DE", str(year)))
+    assert ("are over" in output) == is_over
+    assert ("hq is closed" in output) != is_over
+
+
 def test_large_import_runs_as_job_with_progress_and_resume_hint(deskraft, node, tmp_path, monkeypatch):
     monkeypatch.setattr(import_jobs, "POLL_SECONDS", 0)
     job = {"id": "j1", "status": "importing", "done": 1_000, "total": 2_000}

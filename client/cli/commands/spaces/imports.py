@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import sys
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
@@ -346,6 +347,7 @@ def holidays(
     if country is None or year is None:
         raise click.UsageError("name a country and a year, as RU 2027")
     code = country.upper()
+    done = f"{space_id} is closed on the public holidays of {code} in {year}."
     if not context.wants_json():
         days = context.run(
             lambda client: client.holidays(code, year, region=region, language=language), explain_change
@@ -355,12 +357,16 @@ def holidays(
                 terminal.echo(f"  {holiday.date}  {holiday.name}", err=True)
         if days.warning:
             terminal.echo(days.warning, err=True)
+        today = datetime.now(UTC).astimezone().date()
+        if days.days and days.days[-1].date < today.isoformat():
+            advice = f"Add those of {max(year + 1, today.year)}."
+            done = f"The public holidays of {code} in {year} are over, and past days are not closed. {advice}"
     carry_out(
         lambda premises, how: premises.close_days(
             space_id, country=code, year=year, region=region, language=language, **how
         ),
         terms,
-        f"{space_id} is closed on the public holidays of {code} in {year}.",
+        done,
     )
 
 
