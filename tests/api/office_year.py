@@ -267,12 +267,18 @@ class Office:
         if error["code"] == "ambiguous-leaver" and person.unusual_status:
             return "stays" if person.works_here else "left"
         assert error["code"] == "ambiguous-match", f"needless error: {error}"
-        # No account ever gets the id of somebody who was rehired and left again between two lists.
-        listed_id = listing_of(self.state, person.user_id).employee_id
-        has_unknown_id = self.has_ids and person.user_id and person.employee_id != listed_id
-        assert self.may_ask or has_unknown_id, f"needless question: {error}"
+        assert self.may_ask or self.has_left_unrecognisably(person), f"needless question: {error}"
         user_id = self.state.accounts.users_by_login[error["value"].partition(",")[0]]
         return "same" if person.user_id == user_id else "new"
+
+    def has_left_unrecognisably(self, person):
+        """Return whether the person got a new id or, without ids, a new name, and left before a list gave it to the account."""
+        if not person.user_id:
+            return False
+        listing = listing_of(self.state, person.user_id)
+        if self.has_ids:
+            return person.employee_id != listing.employee_id
+        return person.name != listing.display_name
 
     async def import_cut_list(self):
         """Import a file that ends inside a row, which must be refused, or that lacks its last rows, which the next list repairs."""

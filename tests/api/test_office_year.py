@@ -36,6 +36,12 @@ async def test_year_of_nightly_lists_keeps_everybody_in_their_own_account(node, 
     assert differences(node.replica.state) == []
 
 
+@pytest.mark.nightly
+@pytest.mark.timeout(900)
+async def test_model_accepts_a_question_about_a_leaver_whose_new_name_no_account_has(node):
+    await Office(node, seed=1025479515, has_ids=False).run(365)
+
+
 def replaced_address_stays_trusted(patch):
     patch.setattr(addresses, "is_released", lambda *_: False)
     patch.setattr("deskraft.api.accounts.password_recovery.is_released", lambda *_: False)
