@@ -288,8 +288,11 @@ class Office:
             view = await self.send(cut[: cut.rindex(",") - self.rng.randrange(1, 9)])
             assert [error["code"] for error in view["lines"]] == ["file-cut"], "a cut file was imported"
         elif not (await self.send("\n".join(lines[:-2]) + "\n"))["lines"]:
+            held_ids = {user_id for row in self.state.held_rows.by_key.values() for user_id in row.user_ids}
             for person in people[-2:]:
-                person.is_administrator = False
+                # A missing person is not blocked while a held row may mean the account.
+                if person.user_id not in held_ids:
+                    person.is_administrator = False
 
     # --- what must hold afterwards ---
 

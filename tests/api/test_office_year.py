@@ -42,6 +42,12 @@ async def test_model_accepts_a_question_about_a_leaver_whose_new_name_no_account
     await Office(node, seed=1025479515, has_ids=False).run(365)
 
 
+@pytest.mark.nightly
+@pytest.mark.timeout(900)
+async def test_administrator_whom_a_short_list_omits_keeps_the_role_while_a_row_is_held(node):
+    await Office(node, seed=1729201215, answers_every=14).run(365)
+
+
 def replaced_address_stays_trusted(patch):
     patch.setattr(addresses, "is_released", lambda *_: False)
     patch.setattr("deskraft.api.accounts.password_recovery.is_released", lambda *_: False)
