@@ -273,7 +273,7 @@ class Office:
 
     def has_left_unrecognisably(self, person):
         """Return whether the person got a new id or, without ids, a new name, and left before a list gave it to the account."""
-        if not person.user_id:
+        if person.works_here or not person.user_id:
             return False
         listing = listing_of(self.state, person.user_id)
         if self.has_ids:
