@@ -21,7 +21,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.client_address import is_from_this_machine
 from deskraft.api.core.transport.responses import content_response, json_response
 from deskraft.api.delivery.events.hub import EventHub
-from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER
+from deskraft.node.delivery.outbox import OPENED_BY_THE_LEADER, opening_command
 from deskraft.node.leader_tasks import pending_seeds
 from deskraft.node.replica import NO_LEADER, READS_FAIL
 from deskraft.statemachine.versions import SINCE, needed
@@ -191,7 +191,7 @@ def _versions_of_pending_settings(services: Services) -> Iterator[int]:
     configured_sinks = services.outbox.outbox.wants if services.outbox else {}
     for kind in OPENED_BY_THE_LEADER:
         if kind in configured_sinks and kind not in state.outbox.sinks:
-            yield SINCE.get(kind, 1)
+            yield needed(opening_command(kind), state.version)
 
 
 @ROUTES.get(

@@ -36,7 +36,6 @@ from deskraft.statemachine.delivery.sinks.model import OpenSink, Sink, SinkKind
 from deskraft.statemachine.event_log import EventPosition
 from deskraft.statemachine.protocol import Command, Event
 from deskraft.statemachine.state import State
-from deskraft.statemachine.versions import SINCE
 
 # The delay after a failed outbox command before the next command for the same sink.
 FAILED_COMMAND_SECONDS = 0.5
@@ -83,6 +82,11 @@ class Abandon:
 Action = Deliver | Execute | Confirm | Abandon
 
 
+def opening_command(kind: SinkKind) -> OpenSink:
+    """Return the command with which the leader opens a sink that cluster.yml configures."""
+    return OpenSink(kind, kind, kind in FROM_BEGINNING)
+
+
 class Outbox:
     """Decides which deliveries and commands are due on the leader. `wants` has an event filter for each kind of sink that this
     node can deliver to.
@@ -125,14 +129,8 @@ class Outbox:
             self._confirming = True
             actions.append(Confirm())
         for kind in OPENED_BY_THE_LEADER:
-            is_supported = state.version >= SINCE.get(kind, 1)
-            if (
-                kind in self.wants
-                and kind not in state.outbox.sinks
-                and is_supported
-                and self._may_execute(kind, now)
-            ):
-                actions.append(self._execute(kind, OpenSink(kind, kind, kind in FROM_BEGINNING)))
+            if kind in self.wants and kind not in state.outbox.sinks and self._may_execute(kind, now):
+                actions.append(self._execute(kind, opening_command(kind)))
         actions += self._reports(state, month_at(now_ms), now)
         for sink_id in [
             dispatch_id for dispatch_id in self.dispatches if dispatch_id not in state.outbox.sinks

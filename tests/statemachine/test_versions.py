@@ -11,9 +11,11 @@ from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import RotateSession
 from deskraft.statemachine.accounts.users.model import SetBlocked
 from deskraft.statemachine.booking.bookings.model import CancelBooking
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.cluster.upgrades.model import HoldUpgrades, RaiseVersion
+from deskraft.statemachine.delivery.sinks.model import OpenSink
 from deskraft.statemachine.protocol import Envelope, decode_envelope, encode_envelope
-from deskraft.statemachine.spaces.spaces.model import Seat
+from deskraft.statemachine.spaces.spaces.model import Seat, SeatDetails
 from deskraft.statemachine.state import State, restore
 from deskraft.statemachine.versions import UnknownVersionError, encode, in_form_of, needed
 from scripts.tools.model.builders import World, bootstrap_command
@@ -99,6 +101,21 @@ def test_new_nested_field_requires_newer_rules_version_only_when_set(
     assert needed(RegisterUser("eve", "eve", "eve", "hash"), 1) == 1
     assert needed(Seat("A1", ""), 1) == 1
     assert needed(bootstrap_command(), 1) == 2, "its spaces have seats with labels"
+
+
+def test_new_literal_value_requires_newer_rules_version(since: Callable[[str, int], None]) -> None:
+    assert needed(OpenSink("sink", "push", False), 1) == 2
+    assert needed(OpenSink("push", "mail", False), 1) == 1, "the id is free text"
+    since("'window'", 3)
+    assert needed(SeatDetails("hq", "A1", "", attributes=("quiet", "window")), 2) == 3
+    assert needed(SeatDetails("hq", "window", "", attributes=("quiet",)), 2) == 2
+
+
+@pytest.mark.parametrize(("holder", "unit", "version"), [("ann", "room_hour", 8), ("room_hour", "day", 7)])
+def test_new_literal_value_in_named_tuple_requires_newer_rules_version(since, holder, unit, version) -> None:
+    since("room_hour", 8)
+    key = AccountKey("", holder, unit)
+    assert needed(AdjustPasses((Adjustment("grant", key, Lot(1)),)), 7) == version
 
 
 def test_encoding_omits_later_fields_and_tables_until_upgrade(
