@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import platform
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from scripts import environment
 from scripts.environment import SetupError, run_step
 from scripts.tools.cluster.cluster import ROOT
 
@@ -46,6 +48,27 @@ def test_failed_step_prints_its_whole_log(capfd):
     with pytest.raises(SetupError, match="it failed"):
         run_step("installing a", installer(1), "it failed")
     assert capfd.readouterr() == ("» installing a\n", "Collecting a\nno route to the index\n")
+
+
+@pytest.mark.parametrize(
+    ("system", "machine", "lacks_wheels"),
+    [("Darwin", "x86_64", True), ("Darwin", "arm64", False), ("Linux", "x86_64", False)],
+)
+def test_missing_wheels_are_named_before_installing(
+    system, machine, lacks_wheels, tmp_path, monkeypatch, capfd
+):
+    python = tmp_path / "python"
+    python.write_text('#!/bin/sh\ncase "$*" in *run.txt*) exit 1 ;; esac\n')
+    python.chmod(0o755)
+    monkeypatch.setattr(environment, "PYTHON", python)
+    monkeypatch.setattr(environment, "STAMP", tmp_path / "stamp")
+    monkeypatch.setattr(platform, "system", lambda: system)
+    monkeypatch.setattr(platform, "machine", lambda: machine)
+    with pytest.raises(SetupError) as failure:
+        environment.ensure()
+    before_installing = capfd.readouterr().out.partition("installing 1/3")[0]
+    assert ("no wheels for Intel Macs" in before_installing) == lacks_wheels
+    assert ("package index" in str(failure.value)) != lacks_wheels
 
 
 def test_terminal_shows_newest_line_in_place_and_erases_it(capsys, monkeypatch):
