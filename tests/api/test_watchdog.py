@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import os
 import subprocess
 import sys
@@ -66,6 +67,7 @@ async def test_watchdog_message_names_blocking_disk_call(ends, tmp_path, monkeyp
     Watchdog(lambda why: (ends.append(why), bitten.set())).start(asyncio.get_running_loop())
     with closing(RealDisk(tmp_path / "data")) as disk, monkeypatch.context() as hung:
         hung.setattr(os, "fsync", lambda _: bitten.wait(10.0))
+        hung.setattr(fcntl, "fcntl", lambda *_: bitten.wait(10.0))  # macOS syncs with F_FULLFSYNC.
         disk.sync_directory()
     assert "in a call to its disk (deskraft.node.storage.disk." in ends[0]
 

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, running_cluster
+from scripts.tools.chaos.requirements import plain_fsync
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NODE_COMMAND, ROOT, running_cluster
 
 pytestmark = [pytest.mark.system, pytest.mark.linux]
 
@@ -46,6 +47,18 @@ async def test_command_line_on_windows_uses_nodes_on_macos(tmp_path: Path) -> No
         assert await leader.terminate() == 0
         cluster.assert_no_traceback()
     run(MACOS, tmp_path, *CONSOLE, "cluster", "verify", "--data-dir", leader.data_dir)
+
+
+@pytest.mark.parametrize(("program", "flushes"), [(NODE_COMMAND, True), (plain_fsync.NODE_COMMAND, False)])
+async def test_only_the_requirements_run_skips_the_drive_flush_on_macos(program, flushes, tmp_path):
+    marker = tmp_path / "flushed"
+    environment = MACOS | {"FULL_SYNC_MARKER": str(marker)}
+    async with running_cluster(tmp_path, program=program, environment_of=lambda _: environment):
+        assert marker.exists() == flushes
+
+
+def test_watchdog_tests_pass_on_macos():
+    run(MACOS, ROOT, sys.executable, "-m", "pytest", "tests/api/test_watchdog.py", "-k", "disk_call")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""With this folder on PYTHONPATH, Python on Linux loses the calls, files and addresses that macOS lacks."""
+"""With this folder on PYTHONPATH, Python on Linux loses the calls, files and addresses that macOS lacks, and gains its full sync."""
 
 import ctypes
 import errno
@@ -16,7 +16,21 @@ MISSING = {
     socket: "SO_PEERCRED TCP_QUICKACK TCP_USER_TIMEOUT TCP_KEEPIDLE TCP_CORK",
 }
 MISSING_FROM_LIBC = {"prctl", "unshare", "malloc_trim", "mallopt"}
+F_FULLFSYNC = 51
 linux_function = ctypes.CDLL.__getitem__
+linux_fcntl = fcntl.fcntl
+linux_fsync = os.fsync
+
+
+def fcntl_with_full_sync(descriptor, command, *args):
+    if command == F_FULLFSYNC:
+        linux_fsync(descriptor)
+        if marker := os.environ.get(
+            "FULL_SYNC_MARKER"
+        ):  # A test can ask for this file as evidence of the call.
+            os.close(os.open(marker, os.O_CREAT))
+        return 0
+    return linux_fcntl(descriptor, command, *args)
 
 
 def find_function(library, name):
@@ -37,5 +51,9 @@ def refuse_linux_only(event, args):
 for module, names in MISSING.items():
     for name in names.split():
         vars(module).pop(name, None)
+if hasattr(os, "process_cpu_count"):
+    os.process_cpu_count = os.cpu_count  # Python defines it so where `sched_getaffinity` is missing.
+fcntl.F_FULLFSYNC = F_FULLFSYNC
+fcntl.fcntl = fcntl_with_full_sync
 ctypes.CDLL.__getitem__ = find_function
 sys.addaudithook(refuse_linux_only)

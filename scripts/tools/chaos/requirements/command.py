@@ -17,7 +17,7 @@ import uvloop
 
 from deskraft.client.errors import DeskraftError
 from scripts.tools.chaos import recorded, records, report, targets, timeline_chart
-from scripts.tools.chaos.requirements import table
+from scripts.tools.chaos.requirements import plain_fsync, table
 from scripts.tools.chaos.requirements.run import Outcome, Plan, run
 from scripts.tools.cluster.listeners import allow_descriptors
 
@@ -97,6 +97,14 @@ def _generator_note(outcome: Outcome) -> str:
     return note
 
 
+def _notes(outcome: Outcome) -> list[str]:
+    """Return the conditions of the run that a reader of its times must know."""
+    notes = [_generator_note(outcome)]
+    if plain_fsync.is_needed():
+        notes.append(plain_fsync.NOTICE)
+    return notes
+
+
 def write_results(folder: Path, plan: Plan, outcome: Outcome) -> dict[str, Any]:
     """Write the picture, the report, the history and result.json to `folder`, and return the contents of the last."""
     verdict = outcome.verdict
@@ -104,6 +112,7 @@ def write_results(folder: Path, plan: Plan, outcome: Outcome) -> dict[str, Any]:
         **verdict.figures(),
         "plan": asdict(plan),
         "machine": targets.machine(),
+        "plain_fsync": plain_fsync.is_needed(),
         "requirements": [row._asdict() for row in outcome.rows],
         "generator_lag_p99_ms": outcome.generator_lag_p99_ms,
         "generator_cores": round(outcome.generator_cores, 2),
@@ -118,7 +127,7 @@ def write_results(folder: Path, plan: Plan, outcome: Outcome) -> dict[str, Any]:
         verdict,
         summary,
         summary=report.html_table(table.HEADS, outcome.rows),
-        details=f"<p>{html.escape(_generator_note(outcome))}</p>",
+        details="".join(f"<p>{html.escape(note)}</p>" for note in _notes(outcome)),
     )
     return result
 
@@ -150,7 +159,7 @@ def main(argv: Sequence[str]) -> int:
     for failure in outcome.verdict.failures[:10]:
         print(failure.partition("\n")[0])  # The report has the details.
     print(f"\n{table.as_text(outcome.rows, shutil.get_terminal_size().columns)}\n")
-    print(_generator_note(outcome))
+    print(*_notes(outcome), sep="\n")
     print(f"picture: {arguments.report / 'timeline.png'}")
     print(f"report: {arguments.report / 'report.html'}")
     print(outcome.verdict.line(_summary(plan, outcome)))

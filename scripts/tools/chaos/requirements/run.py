@@ -17,7 +17,7 @@ from pathlib import Path
 from scripts.tools.chaos import checker
 from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Struck
 from scripts.tools.chaos.people import Diary, Storm
-from scripts.tools.chaos.requirements import table
+from scripts.tools.chaos.requirements import plain_fsync, table
 from scripts.tools.chaos.requirements.load import SPACE_RULES, Load
 from scripts.tools.chaos.service import p99_ms
 from scripts.tools.chaos.timeline import Sight, Timeline, freeze_history, in_background, poll_roles
@@ -169,8 +169,9 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     struck: list[Struck] = []
     sights: list[Sight] = []
     print(f"Starting {plan.nodes} nodes", flush=True)
+    program = plain_fsync.NODE_COMMAND if plain_fsync.is_needed() else ()
     async with (
-        running_cluster(folder, plan.nodes, spaces=[SPACE_RULES]) as cluster,
+        running_cluster(folder, plan.nodes, spaces=[SPACE_RULES], program=program) as cluster,
         aclosing(
             Load({node.id: node.url for node in cluster}, diary, struck, people=plan.people, seed=plan.seed)
         ) as load,
