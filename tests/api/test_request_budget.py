@@ -322,6 +322,7 @@ async def test_refused_request_gets_429_and_only_requests_without_effect_are_ref
         HttpContext, "remaining_seconds", lambda _: (MIN_READ_SECONDS + MIN_RETRY_SECONDS) / 2
     )
     assert (await node.get("/api/v1/me", token)).status == 200
+    await asyncio.sleep(0.01)  # The node becomes idle, so the first of the next requests need not queue.
     before = len(node.replica.commands)
     body = {"name": "script", "scopes": ["bookings:write"]}
     booking = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-11-23T10:00:00+03:00", "slots": 1}
