@@ -417,7 +417,9 @@ def _space(key: str, value: object) -> NewSpace:
     address = section.optional("address", "", take_text)
     section.close()
     if closes <= opens:
-        raise ConfigValueError(closes_key, f"{shown(closes_value)} is not after opens")
+        raise ConfigValueError(
+            closes_key, f'{shown(closes_value)} is not after opens; to close at midnight, use "24:00"'
+        )
     if slot % CELL_MINUTES:
         raise ConfigValueError(slot_key, f"{slot} is not a multiple of {CELL_MINUTES} minutes")
     if slot > closes - opens:

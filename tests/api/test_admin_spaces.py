@@ -477,3 +477,10 @@ async def test_moved_booking_does_not_count_twice_toward_limits(node: Node) -> N
 )
 async def test_invalid_space_update_is_rejected(node: Node, wrong: dict[str, Any]) -> None:
     await expect_problem(await node.patch(HQ, wrong, await node.admin()), 422, "invalid-body")
+
+
+@pytest.mark.parametrize("closes", ["00:00", "02:00"])
+async def test_refusal_of_closing_time_past_midnight_names_24_00(node: Node, closes: str) -> None:
+    body = {"hours": {"sat": {"opens": "10:00", "closes": closes}}}
+    problem = await expect_problem(await node.patch(HQ, body, await node.admin()), 422, "invalid-body")
+    assert "24:00" in problem["errors"][0]["detail"]

@@ -259,7 +259,11 @@ INVALID_INPUTS = [
         "22.30",
         f'{SPACE}.closes: a string such as "08:00" expected, not float (22.3); write it in',
     ),
-    ('"24:00"', '"08:00"', f"{SPACE}.closes: '08:00' is not after opens"),
+    (
+        '"24:00"',
+        '"08:00"',
+        f"{SPACE}.closes: '08:00' is not after opens; to close at midnight, use \"24:00\"",
+    ),
     ("slot_minutes: 60", "slot_minutes: 7", f"{SPACE}.slot_minutes: 7 is not a multiple of 5"),
     ("slot_minutes: 60", "slot_minutes: 0", f"{SPACE}.slot_minutes: 0 is not between 5 and 1440"),
     ("slot_minutes: 60", "slot_minutes: 1445", f"{SPACE}.slot_minutes: 1445 is not between"),

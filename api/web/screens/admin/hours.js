@@ -68,7 +68,7 @@ export default function hours(body, held, redraw) {
     const changed = changedOf(shown, wish());
     for (const [number, name] of WEEKDAYS.entries())
       if (changed[name] && changed[name].closes <= changed[name].opens)
-        throw new ValidationError(t("endsTooEarly", { name: weekday(number) }));
+        throw new ValidationError(`${t("endsTooEarly", { name: weekday(number) })} ${t("oneSpan")}`);
     return save(
       held,
       { body: Object.keys(changed).length ? { hours: changed } : {}, title: t("tab.hours") },
@@ -85,6 +85,7 @@ export default function hours(body, held, redraw) {
           {},
           rows.map((row) => row.node),
         ),
+        el("p", { class: "note", text: t("oneSpan") }),
         el("div", {}, button(t("asMonday"), asMonday)),
       ],
       send,

@@ -169,7 +169,7 @@ export function hoursFields(draft) {
     read,
     check() {
       if (!read().days.length) throw new ValidationError(translate("assignments.someDay"));
-      if (length() <= 0) throw new ValidationError(t("setup.closesEarly"));
+      if (length() <= 0) throw new ValidationError(`${t("setup.closesEarly")} ${t("oneSpan")}`);
       if (withSlot(read(), []).slot_minutes > length()) throw new ValidationError(t("setup.slotTooLong"));
     },
   };
