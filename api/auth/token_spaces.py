@@ -34,10 +34,10 @@ async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
     """Raise `ApiError` unless the request concerns only `context.token_spaces`. A missing record counts as being in another space."""
     if context.call.method == "GET" and context.call.path in _ABOUT_NO_SPACE:
         return
-    space_ids = await _spaces_of(context, body)
+    space_ids = await spaces_of(context, body)
     if None in space_ids:  # Another node may have just created the record, so catch up and look again.
         await context.services.replica.read_index(context.remaining_seconds())
-        space_ids = await _spaces_of(context, body)
+        space_ids = await spaces_of(context, body)
     if not space_ids or any(space_id not in context.token_spaces for space_id in space_ids):
         detail = (
             f"The access token is restricted to requests for these spaces: {', '.join(context.token_spaces)}."
@@ -45,7 +45,8 @@ async def refuse_other_spaces(context: HttpContext, body: Body | None) -> None:
         raise ApiError("not-in-scope", detail, extra_fields={"space_ids": list(context.token_spaces)})
 
 
-async def _spaces_of(context: HttpContext, body: Body | None) -> Sequence[str | None]:
+async def spaces_of(context: HttpContext, body: Body | None) -> Sequence[str | None]:
+    """Return the ids of the spaces that a request concerns. None stands for a missing record or an omitted space."""
     replica, ids = context.services.replica, context.request.match_info
     if "space_id" in ids:
         return [ids["space_id"]]

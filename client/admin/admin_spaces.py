@@ -79,6 +79,7 @@ class Premises:
         slot_minutes: int,
         seats: Sequence[str],
         address: str | None = None,
+        contact: str | None = None,
         key: str | None = None,
     ) -> SpaceChange:
         """Create a space with the same opening hours on every day of the week.
@@ -87,8 +88,8 @@ class Premises:
         from `name`. Raises Refused: "space-exists", or a code for an invalid value.
         """
         body = {
-            **_given(id=space_id, address=address), "name": name, "timezone": timezone, "opens": opens, "closes": closes,
-            "slot_minutes": slot_minutes, "seats": [_seat_body(seat) for seat in seats],
+            **_given(id=space_id, address=address, contact=contact), "name": name, "timezone": timezone,
+            "opens": opens, "closes": closes, "slot_minutes": slot_minutes, "seats": [_seat_body(seat) for seat in seats],
         }  # fmt: skip
         return await self._client.send("POST", _ALL, body, SpaceChange, key=key)
 
@@ -98,6 +99,7 @@ class Premises:
         *,
         name: str | None = None,
         address: str | None = None,
+        contact: str | None = None,
         timezone: str | None = None,
         slot_minutes: int | None = None,
         hours: Mapping[str, Hours | None] | None = None,
@@ -124,7 +126,7 @@ class Premises:
         body = _given(
             name=name, timezone=timezone, slot_minutes=slot_minutes, hours=hours, policy=policy, retired=retired,
             day_parts=day_parts, anonymous=anonymous, keep_history_months=keep_history_months, room_policy=room_policy,
-            room_gap_minutes=room_gap_minutes, address=address,
+            room_gap_minutes=room_gap_minutes, address=address, contact=contact,
         )  # fmt: skip
         if zone_rules is not None:
             body["zone_rules"] = [

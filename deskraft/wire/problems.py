@@ -134,3 +134,4 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
         str, Meta(description="Send this ticket with the second factor to finish the log-in.")
     ] = ""
     reading: Annotated[ReadingView | None, Meta(description="How a refused table was read.")] = None
+    contact: Annotated[str, Meta(description="How to reach the front desk, if its staff can help.")] = ""

@@ -88,6 +88,7 @@ def good(result: Result) -> str:
             {"change": [{"id": "A1", "retired": True}, {"id": "A2", "retired": True}]},
         ),
         (["seat", "delete", "hq", "A1", "Booth"], f"POST {HQ}/seat-changes", {"delete": ["A1", "Booth"]}),
+        (["contact", "hq", "Room 1"], f"PATCH {HQ}", {"contact": "Room 1"}),
         (["rename", "hq", "Home"], f"PATCH {HQ}", {"name": "Home"}),
         (["retire", "hq", "--reason", "moved"], f"PATCH {HQ}", {"retired": True, "reason": "moved"}),
         (["restore", "hq"], f"PATCH {HQ}", {"retired": False}),
@@ -282,3 +283,16 @@ def test_seat_set_sends_floor_and_rotation(deskraft: Shell, node: FakeNode) -> N
     good(deskraft("space", "seat", "set", "hq", "A1", "--floor", "2", "--turn", "90"))
     body = node.asked(f"PATCH {HQ}/seats/A1")[0].body
     assert (body["floor"], body["turn"]) == ("2", 90)
+
+
+def test_second_span_of_a_day_replaces_the_first_with_a_warning(deskraft: Shell, node: FakeNode) -> None:
+    node.on(f"PATCH {HQ}", ok(change()))
+    node.on(f"POST {HQ}/days", ok(change()))
+    result = deskraft("space", "hours", "hq", "sat-sun=00:00-02:00", "sat=10:00-18:00", "sun=closed")
+    good(result)
+    assert "sat 00:00-02:00 is dropped" in result.stderr and "one span" in result.stderr
+    assert "sun" not in result.stderr
+    assert node.asked(f"PATCH {HQ}")[0].body["hours"] == {"sat": TEN, "sun": None}
+    result = deskraft("space", "open", "hq", "2026-12-31", "--hours", "0-2", "--hours", "10-18")
+    assert "00:00-02:00 is dropped" in result.stderr
+    assert node.asked(f"POST {HQ}/days")[0].body["opens"] == "10:00"

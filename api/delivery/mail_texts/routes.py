@@ -16,7 +16,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.delivery.mail_texts.schemas import MailTextBody
 from deskraft.node.delivery.brand import brand_of
-from deskraft.node.delivery.mail.content import sample, usual_words, with_address, with_footer
+from deskraft.node.delivery.mail.content import sample, usual_words, with_address, with_contact, with_footer
 from deskraft.node.delivery.mail.layout import html_of, plain_of
 from deskraft.node.delivery.mail.templates import validate_template
 from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailText, TextKind
@@ -94,7 +94,7 @@ async def preview(context: RequestContext, body: MailTextBody) -> web.Response:
     if space is None:
         raise ApiError("unknown-space")
     email = sample(state, space, text, context.services.replica.now_ms())
-    email = with_footer(with_address(email, space), "")
+    email = with_footer(with_contact(with_address(email, space), space), "")
     brand = brand_of(state)
     html = html_of(email, brand, context.services.config.web.base_path + brand.logo_path)
     return json_response(MailPreviewView(email.subject, plain_of(email, brand), html), context.index)

@@ -43,6 +43,10 @@ Address = Annotated[
     str,
     Meta(max_length=2 * MAX_TITLE_CHARACTERS, description="The street address, for emails and calendars."),
 ]
+Contact = Annotated[
+    str,
+    Meta(max_length=2 * MAX_TITLE_CHARACTERS, description="One public line: how to reach the front desk."),
+]
 Option = Annotated[
     str,
     Meta(
@@ -153,6 +157,7 @@ class NewSpaceBody(Body, frozen=True, kw_only=True):
     slot_minutes: SlotMinutes
     seats: Annotated[list[PlainSeatBody], Meta(min_length=1, max_length=MAX_SEATS_PER_SPACE)]
     address: Address = ""
+    contact: Contact = ""
 
 
 class HoursBody(Body, frozen=True):
@@ -254,6 +259,7 @@ class SpaceChangeBody(ConsentBody, frozen=True, omit_defaults=True):
 
     name: Title | UnsetType = UNSET
     address: Address | UnsetType = UNSET
+    contact: Contact | UnsetType = UNSET
     timezone: str | UnsetType = UNSET
     slot_minutes: SlotMinutes | UnsetType = UNSET
     hours: WeekBody | UnsetType = UNSET

@@ -21,5 +21,12 @@ export const REFUSALS_BY_OTHER_BOOKINGS = [
   "too-much-that-month",
 ];
 export const REFUSALS_BY_TIME = ["barred", "beyond-horizon", "too-late-to-book"];
+export const REFUSALS_FOR_FRONT_DESK = [
+  "barred",
+  "cancelled-by-staff",
+  "no-pass",
+  "too-late-to-cancel",
+  "too-many-releases",
+];
 export const REFUSALS_OF_ANY_SLOT = ["barred", "seated-elsewhere", "seated-in-another-space", "too-close"];
 export const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];

@@ -2,6 +2,7 @@
 
 import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon } from "./dom.js";
+import { REFUSALS_FOR_FRONT_DESK } from "./facts.js";
 import { knows, translate } from "./i18n.js";
 import { Dismissed, needLogIn } from "./session.js";
 import { durationName, localMoment } from "./time.js";
@@ -88,11 +89,21 @@ export function problemText(problem) {
   return problem instanceof Problem ? refusalText(problem.code, problem.body) : translate("problem.page");
 }
 
-/** Return a localized message for a problem code and its details, such as those of one refused booking in a series. */
+/** Return the sentence that says how to reach a space's front desk, with a leading space, or "" if it has no contact. */
+export const contactText = (space) => (space?.contact ? ` ${translate("ui.contact", space)}` : "");
+
+/**
+ * Return a localized message for a problem code and its details, such as those of one refused booking in a series.
+ * `body.contact` is the contact line of the space.
+ */
 export function refusalText(code, body) {
   const key = `problem.${code}`;
-  const { limit, left, until, next_start: next, groups = [], detail, title } = body;
-  if (!knows(key)) return detail || title || translate("problem.page");
+  if (!knows(key)) return body.detail || body.title || translate("problem.page");
+  return reasonText(key, body) + (REFUSALS_FOR_FRONT_DESK.includes(code) ? contactText(body) : "");
+}
+
+function reasonText(key, body) {
+  const { limit, left, until, next_start: next, groups = [] } = body;
   const whose = groups.map((each) => each.name).join(", ");
   const times = { limitTime: durationName(limit ?? 0), leftTime: durationName(left ?? 0) };
   const text = translate(key, {

@@ -303,6 +303,13 @@ def with_address(email: MailContent, space: Space | None) -> MailContent:
     )
 
 
+def with_contact(email: MailContent, space: Space | None) -> MailContent:
+    """Return the email with the space's contact line as its last row."""
+    if space is None or not space.contact:
+        return email
+    return replace(email, facts=(*email.facts, Fact(WORDS[email.language].contact, plain(space.contact))))
+
+
 def with_series(
     email: MailContent,
     state: State,

@@ -60,6 +60,7 @@ class Words(NamedTuple):
     open_booking: str
     front_desk: str
     address: str
+    contact: str
 
 
 WORDS: dict[Language, Words] = {
@@ -126,6 +127,7 @@ WORDS: dict[Language, Words] = {
         open_booking="Open the booking",
         front_desk="Open the front desk",
         address="Address",
+        contact="Front desk",
     ),
     "ru": Words(
         title="Тема",
@@ -184,6 +186,7 @@ WORDS: dict[Language, Words] = {
         open_booking="Открыть бронь",
         front_desk="Открыть ресепшен",
         address="Адрес",
+        contact="Ресепшен",
     ),
 }  # fmt: skip
 

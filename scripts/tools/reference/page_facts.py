@@ -6,7 +6,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import get_args
 
-from deskraft.api.auth import login_names, password_strength
+from deskraft.api.auth import contacts, login_names, password_strength
 from deskraft.api.booking.reports import booking_report
 from deskraft.api.core.routing.endpoint import MAX_LIMIT
 from deskraft.api.core.routing.user_filters import MAX_SEARCH_CHARACTERS
@@ -44,6 +44,7 @@ _FOR_MEMBERS: Facts = {
     "MIN_PASSWORD": password_strength.MIN_CHARACTERS,
     "REFUSALS_BY_OTHER_BOOKINGS": caused_by("other bookings"),
     "REFUSALS_BY_TIME": caused_by("time"),
+    "REFUSALS_FOR_FRONT_DESK": contacts.REFUSALS_FOR_FRONT_DESK,
     "REFUSALS_OF_ANY_SLOT": [code for code, refusal in POLICY_REFUSALS.items() if refusal.any_slot],
     "WEEKDAYS": WEEKDAYS,
 }

@@ -220,6 +220,7 @@ class Space(Record, frozen=True, tag="space"):
     seats: tuple[Seat, ...]
     revision: str
     street_address: str = ""  # Shown in emails and calendars.
+    contact: str = ""  # One public line of text: how to reach the front desk.
 
     @property
     def slot_cells(self) -> int:
@@ -238,6 +239,7 @@ class NewSpace(Record, frozen=True):
     slot_minutes: int
     seats: tuple[Seat, ...]
     street_address: str = ""
+    contact: str = ""
 
 
 class Timetable(Record, frozen=True):
@@ -324,6 +326,7 @@ class ReviseSpace(Record, frozen=True, tag=9):
     windows: tuple[tuple[int, int], ...] = ()
     offsets: tuple[Offsets, Offsets] | None = None
     street_address: str = ""
+    contact: str = ""
 
 
 class PutSeat(Record, frozen=True, tag=10):

@@ -125,7 +125,7 @@ def create_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
         return context.refuse("too-many-spaces")
     space = Space(
         new.id, new.name, new.timezone, new.opens_minutes, new.closes_minutes, new.slot_minutes, new.seats, context.revision,
-        new.street_address,
+        new.street_address, new.contact,
     )  # fmt: skip
     tables.put_space(space)
     if tables.version >= gates.NEVER_BOOKED_TRACKED:
@@ -157,7 +157,7 @@ def revise_space(tables: Tables, context: ApplyContext, envelope: Envelope, comm
     opens, closes = _span_of(command.rules.week, before)
     space = Space(
         before.id, command.name, command.timezone, opens, closes, command.slot_minutes, before.seats, context.revision,
-        command.street_address,
+        command.street_address, command.contact,
     )  # fmt: skip
     old_rules = rules_of(tables, before.id)
     lost = ranges, timetables = _lost_by_revision(tables, command)
@@ -528,6 +528,7 @@ def _is_revision_valid(command: ReviseSpace) -> bool:
         and _is_text(command.name)
         and _is_text(command.timezone)
         and len(command.street_address) <= MAX_TEXT_CHARS
+        and len(command.contact) <= MAX_TEXT_CHARS
         and CELL_MINUTES <= command.slot_minutes <= MINUTES_PER_DAY
         and command.slot_minutes % CELL_MINUTES == 0
         and len(rules.week) in (0, DAYS_OF_WEEK)
@@ -625,6 +626,7 @@ def is_space_valid(space: NewSpace) -> bool:
         and is_text(space.name)
         and is_text(space.timezone)
         and len(space.street_address) <= MAX_TEXT_CHARS
+        and len(space.contact) <= MAX_TEXT_CHARS
         and 0 <= space.opens_minutes < MINUTES_PER_DAY
         and 0 < space.closes_minutes <= MINUTES_PER_DAY
         and CELL_MINUTES <= space.slot_minutes <= MINUTES_PER_DAY

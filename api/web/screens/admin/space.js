@@ -26,10 +26,10 @@ import rooms from "./rooms.js";
 import rules from "./rules.js";
 import seats from "./seats.js";
 import { numberSetting, switchSetting, UNITS } from "./sentences.js";
-import { addressField, zoneField } from "./space_fields.js";
+import { addressField, contactField, zoneField } from "./space_fields.js";
 import { deletionCard } from "./spaces.js";
 
-/** Render the General tab: name, address, time zone, slot length, privacy, and retiring or deleting the space. */
+/** Render the General tab: name, address, contact, time zone, slot length, privacy, and retiring or deleting the space. */
 function general(body, held, redraw) {
   const { space, retired } = held;
   const slots = [...new Set([5, 10, 15, 20, 30, 60, 90, 120, 180, 240, 480, 720, 1440, space.slot_minutes])];
@@ -41,11 +41,13 @@ function general(body, held, redraw) {
     hint: t("keepHistoryHint"),
   });
   const address = addressField(space.address);
+  const contact = contactField(space.contact);
   const zone = zoneField(space.timezone, t("timezoneHint"));
   const shape = settings(
     [
       field(t("name"), el("input", { name: "name", value: space.name, required: true, maxlength: 100 })),
       address.node,
+      contact.node,
       zone.node,
       field(
         t("slot"),
@@ -68,10 +70,11 @@ function general(body, held, redraw) {
         held,
         {
           body: changedOf(
-            { address: "", ...space },
+            { address: "", contact: "", ...space },
             {
               name,
               address: address.read(),
+              contact: contact.read(),
               timezone: zone.read(),
               slot_minutes: Number(slot),
               anonymous: anonymous.read(),

@@ -24,6 +24,7 @@ const withSlot = (draft, seats) => ({
 export const newDraft = () => ({
   name: "",
   address: "",
+  contact: "",
   timezone: zoneHere(),
   days: WEEKDAYS.slice(0, 5),
   opens: "08:00",
@@ -32,9 +33,19 @@ export const newDraft = () => ({
 });
 
 /** Return the form values that describe an existing space. */
-export const draftOf = ({ name, address = "", timezone, hours, opens, closes, slot_minutes }) => ({
+export const draftOf = ({
+  name,
+  address = "",
+  contact = "",
+  timezone,
+  hours,
+  opens,
+  closes,
+  slot_minutes,
+}) => ({
   name,
   address,
+  contact,
   timezone,
   days: WEEKDAYS.filter((day) => hours[day]),
   opens,
@@ -110,7 +121,13 @@ export function addressField(value = "") {
   return { node: field(t("streetAddress"), input, t("streetAddressHint")), read: () => input.value.trim() };
 }
 
-/** Build the fields for a space's name, address and time zone. */
+/** Build the field for the line that says how to reach a space's front desk. */
+export function contactField(value = "") {
+  const input = el("input", { name: "contact", value, maxlength: 200, autocomplete: "off" });
+  return { node: field(t("contact"), input, t("contactHint")), read: () => input.value.trim() };
+}
+
+/** Build the fields for a space's name, address, contact and time zone. */
 export function nameFields(draft) {
   const name = el("input", {
     name: "name",
@@ -123,10 +140,16 @@ export function nameFields(draft) {
     placeholder: t("setup.nameExample"),
   });
   const address = addressField(draft.address);
+  const contact = contactField(draft.contact);
   const zone = zoneField(draft.timezone);
   return {
-    nodes: [field(t("name"), name), address.node, zone.node],
-    read: () => ({ name: name.value.trim(), address: address.read(), timezone: zone.read() }),
+    nodes: [field(t("name"), name), address.node, contact.node, zone.node],
+    read: () => ({
+      name: name.value.trim(),
+      address: address.read(),
+      contact: contact.read(),
+      timezone: zone.read(),
+    }),
   };
 }
 
@@ -179,10 +202,11 @@ export function hoursFields(draft) {
  * Create the space with its desks, open on every day, and resolve with the result of `readSpace`. The caller then adds
  * the rooms with `matchSeats` and closes the non-working days with `reviseSpace`.
  */
-export async function createSpace({ days: _, address, ...draft }, seats) {
+export async function createSpace({ days: _, address, contact, ...draft }, seats) {
   const body = {
     ...withSlot(draft, seats),
     ...(address && { address }),
+    ...(contact && { contact }),
     seats: seats.filter((seat) => !seat.capacity).map(({ label }) => ({ label })),
   };
   try {

@@ -8,6 +8,7 @@ import { api, spacePath } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
+import { contactText } from "../../lib/ui.js";
 import { amountText } from "./parts.js";
 
 // Refetches the newest cost line, which is the only one in view.
@@ -90,6 +91,7 @@ export function costLine(spaceId, onUnaffordable = () => {}) {
     const cost = place.seat_id && (await costOf(spaceId, place));
     if (mine !== latest) return;
     node.textContent = cost ? costText(cost, repeats) : "\u00a0";
+    if (cost && !cost.affordable && !place.user_id) node.append(contactText(space));
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
     if (cost && !cost.affordable) onUnaffordable();
   }

@@ -7,8 +7,8 @@ import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
-import { spaces } from "../../lib/spaces.js";
-import { empty } from "../../lib/ui.js";
+import { currentSpace, spaces } from "../../lib/spaces.js";
+import { contactText, empty } from "../../lib/ui.js";
 import { balanceRow, balanceTable, ledgerSection } from "./parts.js";
 
 const PATH = "/api/v1/me/passes";
@@ -16,18 +16,20 @@ const PATH = "/api/v1/me/passes";
 function show(container) {
   const body = el("div", { class: "passes", tabindex: -1 });
   container.append(pageHead(translate("passes.mine")), body);
-  const draw = (mine) => {
+  const draw = ([mine, space]) => {
     const book = linkButton(translate("book.title"), hash("book"), "main");
     fill(
       body,
       mine.balances.length
         ? balanceTable(mine.balances.map((balance) => balanceRow(balance, false)))
         : empty(translate("passes.none"), book),
+      space?.contact && el("p", { text: contactText(space) }),
       el("p", { class: "quiet", text: translate("passes.how") }),
       mine.ledger.length > 0 && ledgerSection(PATH, mine, "ledger", false),
     );
   };
-  const live = new LiveData(body, { read: () => spaces().then(() => api.get(PATH)), draw });
+  const read = () => spaces().then(() => Promise.all([api.get(PATH), currentSpace()]));
+  const live = new LiveData(body, { read, draw });
   live.follow(["deskraft.passes"]);
   live.until(followOwn(["deskraft.booking"], live.soon));
   live.load();
