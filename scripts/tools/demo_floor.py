@@ -1,6 +1,6 @@
-"""Draws `deskraft/demo_floor.webp`, the floor plan of the demo office: `python -m scripts.tools.demo_floor`.
+"""Draws `deskraft/demo/floor.webp`, the floor plan of the demo office: `python -m scripts.tools.demo_floor`.
 
-The image has no text, so it suits every language. Its chairs are placed at the desks of `deskraft/demo_office.py`; the web page
+The image has no text, so it suits every language. Its chairs are placed at the desks of `deskraft/demo/office.py`; the web page
 draws the desks itself. The image is downloaded on the first visit and every curved edge adds bytes, so the furniture has no
 outlines.
 """
@@ -11,7 +11,7 @@ import math
 
 from PIL import Image, ImageDraw
 
-from deskraft.demo_office import DESKS, DRAWING, HEIGHT, ROOMS, WIDTH, Desk
+from deskraft.demo.office import DESKS, DRAWING, HEIGHT, ROOMS, WIDTH, Desk
 
 PAPER, WALL, LINE, GLASS = "#fbfaf7", "#4a5058", "#b4b8bd", "#bfdcec"
 WOOD, FABRIC, LEAF, TILE = "#eadfcb", "#d3d8df", "#bcd8b6", "#f1f0ec"

@@ -24,7 +24,7 @@ from typing import NamedTuple
 from PIL import Image
 from playwright.async_api import Browser, Page, StorageState, async_playwright, expect
 
-from deskraft.demo_world import CLOSED_AFTER_DAYS
+from deskraft.demo.world import CLOSED_AFTER_DAYS
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
     ADMIN_PASSWORD,

@@ -18,7 +18,7 @@ from playwright.async_api import Browser, Page, Route
 from deskraft.api.app import SERVICES
 from deskraft.api.delivery.events.hub import EventHub
 from deskraft.demo import SAMPLE
-from deskraft.demo_world import furnish
+from deskraft.demo.world import furnish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica

@@ -19,7 +19,7 @@ import yaml
 from deskraft import Client
 from deskraft.api.sample_texts import SAMPLE_TEXTS
 from deskraft.demo import SAMPLE, LaunchError, Record, chosen_config, server_urls
-from deskraft.demo_world import CLOSED_AFTER_DAYS, ITS_HOLDER, NOTE
+from deskraft.demo.world import CLOSED_AFTER_DAYS, ITS_HOLDER, NOTE
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster import cluster

@@ -28,7 +28,7 @@ import yaml
 from playwright.async_api import async_playwright
 
 from deskraft.demo import SAMPLE
-from deskraft.demo_world import furnish
+from deskraft.demo.world import furnish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 
 ROOT = Path(__file__).resolve().parents[3]

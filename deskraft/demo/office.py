@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, NamedTuple
 
-DRAWING = Path(__file__).with_name("demo_floor.webp")
+DRAWING = Path(__file__).with_name("floor.webp")
 WIDTH, HEIGHT = 2400, 1500  # The size of the floor plan drawing.
 DESK_WIDTH, DESK_DEPTH = 160, 96
 OPEN, QUIET, ROOMS, RIVER = "Open space", "Quiet room", "Rooms", "River view"

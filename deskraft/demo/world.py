@@ -23,7 +23,7 @@ from zoneinfo import ZoneInfo
 from deskraft import AsyncClient
 from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_LOGIN
 from deskraft.client.models import Invitee, Outage, Space, Wish
-from deskraft.demo_office import DESKS, DRAWING, ROOMS, WIDTH
+from deskraft.demo.office import DESKS, DRAWING, ROOMS, WIDTH
 from deskraft.statemachine.versions import VERSION
 from deskraft.wire.events import InboxView
 

@@ -34,7 +34,7 @@ import yaml
 
 from deskraft.client.errors import DeskraftError
 from deskraft.client.private_files import write_private
-from deskraft.demo_world import furnish
+from deskraft.demo.world import furnish
 from deskraft.node.config.cluster_file import Config, NodeAddress, load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
@@ -42,7 +42,7 @@ from deskraft.node.storage.data_directory import needs_migration
 from deskraft.operating_system import shell_word, signal_at_parent_death
 
 # A test checks that this file equals the repository's cluster.yml.
-SAMPLE = Path(__file__).with_name("cluster.yml")
+SAMPLE = Path(__file__).parents[1] / "cluster.yml"
 
 READY_SECONDS = 60.0
 STOP_SECONDS = 20.0

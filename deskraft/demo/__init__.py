@@ -1,0 +1,3 @@
+"""`deskraft demo`: `launcher` runs the nodes, `world` adds the sample data, and `office` lists the desks on the floor plan."""
+
+from deskraft.demo.launcher import *  # noqa: F403 - Programs import the launcher's names from `deskraft.demo`.
