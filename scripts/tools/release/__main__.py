@@ -42,6 +42,13 @@ VERSION_PATTERNS = {
     "docs/reference/samples.md": ('"program": "', '"'),
     "CHANGELOG.md": ("\n## [", "] - "),
 }
+# The recorded figures, and the pages that are drawn from them.
+EVIDENCE_FILES = (
+    "docs/results/*",
+    "README.md",
+    "docs/operating/performance.md",
+    "docs/operating/reliability.md",
+)
 SCRIPT = ROOT / "scripts" / "release"
 UNRELEASED = "\n## [Unreleased]\n"
 RUNS = f"runs versions {MIN_VERSION} to {VERSION}"
@@ -72,6 +79,14 @@ def write_version(version: str, today: str, root: Path = ROOT) -> None:
         else:
             text = text.replace(before + old + behind, before + version + behind)
         path.write_text(text, encoding="utf-8")
+
+
+def name_evidence(version: str, root: Path = ROOT) -> None:
+    """Put the release's number on its figures, which were measured on the same code before that number was set."""
+    for pattern in EVIDENCE_FILES:
+        for path in root.glob(pattern):
+            named = re.sub((re.escape(version) + DEVELOPMENT).encode(), version.encode(), path.read_bytes())
+            path.write_bytes(named)
 
 
 def close_rules() -> None:
@@ -146,6 +161,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if _is_tagged(version):
             return _refuse(f"v{version} is released already")
         write_version(version, datetime.now(UTC).date().isoformat())
+        name_evidence(version)
         # The fixtures take their version from the installed package. Restart the script without a version argument,
         # so that it reinstalls the package and continues with the updated files.
         sys.stdout.flush()

@@ -109,12 +109,11 @@ def _scaling(figures: dict[str, float]) -> str:
     rows = []
     for shape, (voters, learners) in SHAPES.items():
         if rate := figures.get(f"scaling.{shape}.rate"):
-            ratio, lowest, highest = (
-                figures[f"scaling.{shape}.{key}"] for key in ("ratio", "lowest", "highest")
-            )
-            spread = f" ({lowest:.2f}–{highest:.2f})" if highest > lowest else ""
-            rows.append((str(voters), str(learners), shown(rate), f"{ratio:.2f}{spread}"))
-    return _table(("Voters", "Learners", "Reads/s", "× three voters (range of the rounds)"), rows)
+            ratio = rate / figures["scaling.three.rate"]
+            lowest, highest = (figures[f"scaling.{shape}.{key}"] for key in ("lowest", "highest"))
+            spread = f"{lowest:.2f}–{highest:.2f}" if highest > lowest else ""
+            rows.append((str(voters), str(learners), shown(rate), f"{ratio:.2f}", spread))
+    return _table(("Voters", "Learners", "Reads/s", "× three voters", "That ratio in single rounds"), rows)
 
 
 def _builds(run: Run) -> dict[str, str]:
