@@ -13,8 +13,9 @@ def test_animation_moves_and_is_under_one_megabyte() -> None:
         assert getattr(animation, "n_frames", 1) > 50
 
 
-def test_readme_shows_animation_before_first_command() -> None:
-    assert f"]({ANIMATION})" in (ROOT / "README.md").read_text(encoding="utf-8").partition("```")[0]
+def test_readme_shows_first_command_and_then_animation() -> None:
+    first_screen = (ROOT / "README.md").read_text(encoding="utf-8").partition("\n## ")[0]
+    assert first_screen.index("./scripts/run") < first_screen.index(f"]({ANIMATION})")
 
 
 def test_every_picture_is_shown_on_a_page() -> None:

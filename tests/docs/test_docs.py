@@ -26,7 +26,7 @@ PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
 TOP_LEVEL = {
     *("README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"),
     *("cluster.yml", "pyproject.toml"),
-    *(".ci", ".editorconfig", ".github", ".gitignore", ".pre-commit-config.yaml"),
+    *(".ci", ".editorconfig", ".github", ".gitattributes", ".gitignore", ".pre-commit-config.yaml"),
     # These files configure the web page's linters.
     *("biome.json", "package.json", "package-lock.json", "tsconfig.json"),
     *("api", "client", "deploy", "deskraft", "docs", "node", "scripts", "statemachine", "tests"),
@@ -176,8 +176,9 @@ def test_api_samples_match_real_cluster() -> None:
 
 def test_reliability_page_matches_recorded_chaos_test_results() -> None:
     """The figures in docs/operating/reliability.md must be generated from the current records, by `./scripts/chaos --draw`."""
-    text = recorded.RELIABILITY.read_text(encoding="utf-8")
-    assert recorded.draw(text) == text
+    for page in recorded.PAGES:
+        text = page.read_text(encoding="utf-8")
+        assert recorded.draw(text) == text
 
 
 def page_texts(language: str) -> set[str]:

@@ -25,6 +25,7 @@ RESULTS = DOCS / "results"
 STORMS = RESULTS / "storms.jsonl"
 SIMULATION = RESULTS / "simulation-campaign.json"
 RELIABILITY = DOCS / "operating" / "reliability.md"
+PAGES = (RELIABILITY, DOCS.parent / "README.md")
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
 SHOWN = {  # Maps each case of `targets` to its label in the documentation and the measurement shown there.
     "kill": ("The leader is killed", "first write"),
@@ -210,8 +211,11 @@ def _campaign_row(record: records.Record) -> str:
 
 
 def redraw() -> bool:
-    """Regenerate docs/operating/reliability.md and return whether it changed."""
-    before = RELIABILITY.read_text(encoding="utf-8")
-    after = draw(before)
-    RELIABILITY.write_text(after, encoding="utf-8")
-    return after != before
+    """Regenerate the tables of PAGES and return whether any page changed."""
+    has_changed = False
+    for page in PAGES:
+        before = page.read_text(encoding="utf-8")
+        after = draw(before)
+        page.write_text(after, encoding="utf-8")
+        has_changed |= after != before
+    return has_changed
