@@ -1,8 +1,8 @@
 """Checks a policy's limits against the time that a user gains and already holds. Only `decision.py` calls this module.
 
-**Gained** time is time that the booking did not cover before. A change that gains nothing breaks no limit, even if the user is
-already over a limit. The exception is a later start on another date: a booking counts on its start date, so that date's limits
-must allow it.
+**Gained** time is time that the booking did not hold before, as approved or as requested. A change that stays within one of those
+times breaks no limit, even if the user is already over a limit. The exception is a later start on another date: a booking
+counts on its start date, so that date's limits must allow it.
 
 **Held** time consists of live bookings, the approved times of changes that await approval, and the used part of cancelled
 bookings (`bookings/usage.py`). The booking horizon and the minimum notice are measured in elapsed time.
@@ -20,6 +20,7 @@ from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.archive.store import rooms_key
 from deskraft.statemachine.booking import deprecated
+from deskraft.statemachine.booking.approval.held_places import approved_place, nearest_held
 from deskraft.statemachine.booking.assignments import seating
 from deskraft.statemachine.booking.bookings.model import LIVE, Alternative, Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.bookings.usage import used_cells
@@ -90,15 +91,15 @@ class Change:
         self.pending_items: list[Place] = []
         for item in self.alike(pending_items) if pending_items else ():
             self.pending_items.append((item.booking_id, item.space_id, *range_of(item)))
-        self.start, self.end = start, end = range_of(want)
-        self.leaving_id = "" if leaving is None else leaving.id
-        self.had = old_booking = (
-            leaving if leaving is not None and leaving.space_id == want.space_id else None
-        )
-        self.gained: list[Range] = [(start, end)]
-        if old_booking is not None:
-            around = (start, min(end, old_booking.start_cell)), (max(start, old_booking.end_cell), end)
-            self.gained = [(first, last) for first, last in around if first < last]
+        self.start, self.end = range_of(want)
+        self.leaving_id = ""
+        self.had: Sequence[Range] = ()  # The times that the changed booking holds in the requested space.
+        self.gained: list[Range] = [(self.start, self.end)]
+        if leaving is not None:
+            self.leaving_id = leaving.id
+            self.had = _times_held(tables, leaving, want)
+            for held in self.had:
+                self.gained = _without(self.gained, *held)
 
     def is_alike(self, place: Booking | BookSeat | Alternative) -> bool:
         """Return whether `place` is of the same kind (room or desk) as the requested seat."""
@@ -203,6 +204,24 @@ class Change:
         return place.end_cell - place.start_cell if counts and self.is_alike(place) else 0
 
 
+def _times_held(tables: Tables, booking: Booking, want: BookSeat) -> list[Range]:
+    """Return the times that a booking holds in the space of `want`: its own, and its approved time while a change is pending."""
+    places: list[Booking | Alternative | None] = [booking, approved_place(tables, booking)]
+    if tables.version < gates.BOTH_TIMES_HELD:
+        places = [nearest_held(tables, booking, want)]
+    return [
+        (place.start_cell, place.end_cell) for place in places if place and place.space_id == want.space_id
+    ]
+
+
+def _without(ranges: list[Range], first: int, last: int) -> list[Range]:
+    """Return the parts of the ranges that lie outside `[first, last)`, in order."""
+    parts = []
+    for start, end in ranges:
+        parts += [(start, min(end, first)), (max(start, last), end)]
+    return [(start, end) for start, end in parts if start < end]
+
+
 def check_limits(
     tables: Tables,
     context: ApplyContext,
@@ -224,8 +243,9 @@ def check_limits(
         context.work += deprecated.lookup_work(tables, policy, user_id, want)
     context.work += len(pending_items) // 2
     context.work += (len(change.approved) + len(change.used)) * 2
-    if not change.gained and change.had is not None and change.had.start_cell == change.start:
-        return None
+    for start, end in change.had:
+        if change.start == start and change.end <= end:
+            return None
     for check in CHECKS:
         if (violation := check(change)) is not None:
             return violation
@@ -265,19 +285,17 @@ def _too_early_or_late(change: Change) -> LimitViolation | None:
 
 
 def _too_long(change: Change) -> LimitViolation | None:
-    policy, old_booking, cells = change.policy, change.had, change.end - change.start
+    policy, cells = change.policy, change.end - change.start
     most = (policy.longest_minutes, policy.daily_minutes, policy.weekly_minutes, policy.monthly_minutes)
     longest = policy.longest_minutes if change.user_id in NOBODY else min(filter(None, most), default=0)
-    if 0 < longest < cells * CELL_MINUTES and (
-        old_booking is None or cells > old_booking.end_cell - old_booking.start_cell
-    ):
+    if 0 < longest < cells * CELL_MINUTES and all(cells > end - start for start, end in change.had):
         return "too-long", Limit(longest)
     return None
 
 
 def _too_many_live(change: Change) -> LimitViolation | None:
     limit, space_id = change.policy.live_bookings, change.want.space_id
-    if not limit or change.had is not None:
+    if not limit or change.had:
         return None
     ends = _upcoming_ends(change)
     beyond = len(ends) + [item[1] for item in change.pending_items].count(space_id) - limit
@@ -314,11 +332,11 @@ def _upcoming_ends(change: Change) -> list[int]:
 
 
 def _too_many_that_day(change: Change) -> LimitViolation | None:
-    limit, want, old_booking = change.policy.daily_bookings, change.want, change.had
+    limit, want = change.policy.daily_bookings, change.want
     if not limit:
         return None
     first, last = change.date()
-    if old_booking is not None and first <= old_booking.start_cell < last:
+    if change.had and any(first <= start < last for start, _ in change.had):
         return None
     places = change.other_places(first, last, used=True)
     if (

@@ -59,6 +59,16 @@ def refusals(model, wish):
     return found
 
 
+def _held(model, wish):
+    """Return the seats and times that the booking to be changed holds: two while an earlier change awaits approval."""
+    return model.held(model.bookings[wish.old.id]) if wish.old else []
+
+
+def gained_time(model, wish):
+    """Return the five-minute steps of the request that the booking holds at no seat."""
+    return wish.place.time.difference(*(place.time for place in _held(model, wish)))
+
+
 def _seat(model, wish):
     place, space = wish.place, model.spaces[wish.place.space]
     own = [each.time for each in (model.held(wish.old) if wish.old else []) if each.seat == place.seat]
@@ -126,7 +136,7 @@ def _zone(model, wish):
 
 def _room_gap(model, wish):
     place, gap = wish.place, model.spaces[wish.place.space].room_gap * model.is_room(wish.place)
-    own = model.held(model.bookings[wish.old.id]) if wish.old else []
+    own = _held(model, wish)
     gained = place.time.difference(*(each.time for each in own if each.seat == place.seat))
     for other in _others(model, wish) if gap else ():
         for held in model.held(other):
@@ -136,17 +146,18 @@ def _room_gap(model, wish):
 
 def _length(model, wish):
     minutes, longest = _minutes(wish.place), _policy(model, wish).get("longest_minutes")
-    if longest and minutes > longest and minutes > (_minutes(wish.old.place) if wish.old else 0):
+    if longest and minutes > longest and minutes > max(map(_minutes, _held(model, wish)), default=0):
         yield "too-long"
 
 
 def _lead_time(model, wish):
-    if not wish.added or is_staff(wish.actor):
+    added = gained_time(model, wish)
+    if not added or is_staff(wish.actor):
         return
     policy = _policy(model, wish)
     if policy.get("horizon_days") and wish.place.start > model.now + policy["horizon_days"] * DAY:
         yield "beyond-horizon"
-    if policy.get("notice_minutes") and min(wish.added) < model.now + policy["notice_minutes"]:
+    if policy.get("notice_minutes") and min(added) < model.now + policy["notice_minutes"]:
         yield "too-late-to-book"
 
 
@@ -158,13 +169,13 @@ def _counts(model, wish):
         yield "too-many-live"
     day = space.date_of(wish.place.start)
     that_day = sum(any(space.date_of(place.start) == day for place in _had(model, each)) for each in mine)
-    arrives = not wish.old or space.date_of(wish.old.place.start) != day
+    arrives = all(space.date_of(place.start) != day for place in _held(model, wish))
     if arrives and 0 < policy.get("daily_bookings", 0) <= that_day:
         yield "too-many-that-day"
 
 
 def _other_bookings(model, wish):
-    added, policy = wish.added, _policy(model, wish)
+    added, policy = gained_time(model, wish), _policy(model, wish)
     if wish.owner in model.barred and added & set(range(*model.barred[wish.owner], 5)):
         yield "barred"
     gap, here = policy.get("gap_minutes", 0), model.spaces[wish.place.space]

@@ -11,6 +11,7 @@ from hypothesis.stateful import rule
 
 from deskraft.statemachine.versions import SINCE
 from tests.api.invariants.machine import Cause, Invariant, Machine, members, pick_from, picks, seats
+from tests.api.invariants.manual import gained_time
 from tests.api.invariants.model import ADMIN, STAFF
 
 WEEKDAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
@@ -82,16 +83,9 @@ class Assignments(Machine):
 
     def refusals(self, wish):
         found, place = super().refusals(wish), wish.place
-        approved = wish.old and self.model.approved.get(wish.old.id)
-        withdraws = approved and approved.seat == place.seat and approved.covers(place)
         for desk in self.fixed.values():
-            if (
-                desk.holder == wish.owner
-                and wish.actor != ADMIN
-                and not withdraws
-                and not self.model.is_room(place)
-            ):
-                found |= (second := self._second_seat(desk, place.space, wish.added))
+            if desk.holder == wish.owner and wish.actor != ADMIN and not self.model.is_room(place):
+                found |= (second := self._second_seat(desk, place.space, gained_time(self.model, wish)))
                 self.reach("second seat refused", second)
         kept = self.model.held(self.model.bookings[wish.old.id]) if wish.old else []
         gained = place.time.difference(*(each.time for each in kept if each.seat == place.seat))
