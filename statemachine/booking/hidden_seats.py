@@ -53,7 +53,6 @@ def conceal(
         zone_rules.hidden for zone_rules in rules.zones
     ):
         return fault
-    owner_id = owner_id if leaving is None else leaving.user_id
     zone = hiding_zone(tables, policies.closed_zones(tables, requester_id, space_id), space_id, want.seat_id)
     if zone is None or (
         owner_id in tables.accounts.users
