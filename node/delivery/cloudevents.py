@@ -68,7 +68,8 @@ from deskraft.statemachine.booking.bookings.model import (
 from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, CheckInSet
 from deskraft.statemachine.booking.front_desk.model import BookingNoted
 from deskraft.statemachine.booking.moves.model import BookingMoved
-from deskraft.statemachine.booking.passes.model import PassesChanged, in_units
+from deskraft.statemachine.booking.passes.model import PassesChanged
+from deskraft.statemachine.booking.passes.units import in_units
 from deskraft.statemachine.booking.rooms.model import (
     AttendeeAffected,
     AttendeeDeclined,

@@ -17,8 +17,9 @@ from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.passes import charging
-from deskraft.statemachine.booking.passes.model import UNITS, AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.passes.transaction import Shortfall
+from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -90,7 +91,10 @@ class Market(Office):
             self.send(command, "root")
 
     def grant(self):
-        unit, day = self.rng.choice(UNITS), self.now_ms // CELL_MS // CELLS_PER_DAY + self.rng.randint(0, 1)
+        unit, day = (
+            self.rng.choice(list(UNITS)),
+            self.now_ms // CELL_MS // CELLS_PER_DAY + self.rng.randint(0, 1),
+        )
         amount, ends_ms = (
             1 if unit == "day" else self.rng.choice((90, 240)),
             (day + 1) * CELLS_PER_DAY * CELL_MS,

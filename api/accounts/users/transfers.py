@@ -21,7 +21,8 @@ from deskraft.api.spaces.spaces.admin import DRY_RUN
 from deskraft.statemachine.accounts.transfers import rules
 from deskraft.statemachine.accounts.transfers.model import TransferHoldings
 from deskraft.statemachine.accounts.users.model import User
-from deskraft.statemachine.booking.passes.model import UNITS, AccountKey, in_units
+from deskraft.statemachine.booking.passes.model import AccountKey
+from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.limits import MAX_ADDRESS_CHARS, MAX_SERIES_BOOKINGS
 from deskraft.statemachine.state import State
 from deskraft.wire.accounts import HoldingsView

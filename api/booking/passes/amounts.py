@@ -5,7 +5,8 @@ from __future__ import annotations
 from datetime import date, timedelta
 
 from deskraft.api.core.local_time import first_instant, zone_of
-from deskraft.statemachine.booking.passes.model import Lot, Unit
+from deskraft.statemachine.booking.passes.model import Lot
+from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.limits import MAX_PASS_AMOUNT
 from deskraft.statemachine.state import State
 
@@ -16,7 +17,7 @@ def stored_amount(unit: Unit, amount: float) -> int:
     """Convert an amount to its stored form: whole days, or minutes for room hours. Raises ValueError with the reason if it is invalid."""
     if not abs(amount) <= MAX_PASS_AMOUNT:
         raise ValueError(f"must be at most {MAX_PASS_AMOUNT}")
-    if unit == "day":
+    if is_per_date(unit):
         if amount != int(amount):
             raise ValueError("must be a whole number of days")
         return int(amount)

@@ -16,9 +16,10 @@ from deskraft.statemachine.booking import cutoff, lost_time
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.passes import bills
-from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Unit, in_units
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes.units import Unit, in_units
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State

@@ -7,7 +7,8 @@ from typing import NamedTuple
 from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
-from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, in_units
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE
+from deskraft.statemachine.booking.passes.units import in_units
 from deskraft.statemachine.limits import PROMOTION_RETURN_MS
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State

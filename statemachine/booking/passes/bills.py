@@ -1,27 +1,22 @@
 """Computes what a booking owes after a change. The `after_` functions return the payment with its new dues, ready to be settled.
 
-- Time lost to a closure or an unusable seat costs nothing (`lost_time.py`). Nor does the seat that staff give in its place.
-- A change is charged for the time that it adds. Time that it gives up is refunded, unless that time was used or lies inside the
-  cancellation cutoff (`cutoff.py`).
+`principles.py` has the rules that they apply.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking import cutoff, lost_time, policies
+from deskraft.statemachine.booking import lost_time
 from deskraft.statemachine.booking.approval.held_places import approved_booking
-from deskraft.statemachine.booking.bookings import history
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.bookings.usage import used_cells
-from deskraft.statemachine.booking.passes import prices
-from deskraft.statemachine.booking.passes.dues import Dues, difference, intersection, outside, union, within
+from deskraft.statemachine.booking.lost_time import Ranges
+from deskraft.statemachine.booking.passes import deprecated, prices, principles
+from deskraft.statemachine.booking.passes.dues import Dues, difference, intersection, union, within
 from deskraft.statemachine.booking.passes.model import Cause, Payment
-from deskraft.statemachine.limits import MAX_CELL, STAFF_UNDO_MS
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 Bill = tuple[Payment, Cause]  # The updated payment, and the cause recorded for any refund.
@@ -45,93 +40,73 @@ def after_change(
 
     `waits` means that the booking keeps its approved seat and time until staff decides on the change.
     """
-    payment, now_cell = payment_of(tables, before), -(-context.now_ms // CELL_MS)
-    approved, approved_dues = approved_booking(tables, before), prices.approved_dues(tables, before)
-    lost = lost_time.lost_ranges(tables, approved or before, payment.affected_ms)
-    owed = _without_lost(approved_dues, lost)
-    if tables.version >= gates.LOSS_RECORDED and payment.affected_ms:
-        payment = replace(
-            payment, lost=tuple(lost_time.elapsed(lost, context.now_ms)), recorded_ms=context.now_ms
-        )
+    payment = payment_of(tables, before)
+    approved_dues = prices.approved_dues(tables, before)
+    lost = lost_time.lost_ranges(tables, approved_booking(tables, before) or before, payment.affected_ms)
+    payment = principles.past_loss_stays_lost(tables, payment, lost, context.now_ms)
+    owed = principles.lost_time_costs_nothing(approved_dues, lost)
     if isinstance(want, BookSeat):
-        is_replacement = (
-            tables.version >= gates.FREE_REPLACEMENT
-            and _is_by_staff(tables, actor_id, payment, before)
-            and lost_time.is_disrupted(tables, approved or before, context.now_ms)
-        )
-        requested_dues = _price_of_change(tables, before, want, context.now_ms, is_replacement=is_replacement)
-        if tables.version >= gates.LOSS_RECORDED:
-            requested_dues = _without_lost(requested_dues, lost_time.elapsed(lost, context.now_ms))
-        else:
-            for start, end in lost:
-                requested_dues = outside(requested_dues, start, min(end, now_cell))
+        wanted = _dues_of_move(tables, context, actor_id, before, want, lost)
+    elif before.status == "confirmed":
+        wanted = within(owed, 0, want)
     else:
-        requested_dues = within(owed if before.status == "confirmed" else payment.dues, 0, want)
-    binding = within(owed, 0, max(now_cell, cutoff.refundable_from(tables, context, actor_id, before)))
-    forfeited = _without_lost(intersection(payment.dues, payment.forfeited), lost)
-    dues = union(forfeited, binding, requested_dues)
-    # Leaving early cannot be refused, so it must not require additional passes.
-    if not isinstance(want, BookSeat):
-        dues = intersection(payment.dues if waits or approved is None else approved_dues, dues)
-    elif prices.Tariff(tables, before.user_id, want.space_id).unit_of(want.seat_id) is None:
-        # A move to a seat that costs no pass skips the balance check, so it must not require additional passes.
-        dues = intersection(approved_dues or payment.dues, dues)
+        wanted = within(payment.dues, 0, want)
+    binding = principles.time_inside_cutoff(tables, context, actor_id, before, owed)
+    forfeited = principles.lost_time_costs_nothing(intersection(payment.dues, payment.forfeited), lost)
+    dues = union(forfeited, binding, wanted)
+    dues = _cap_unchecked_change(tables, before, want, dues, waits=waits)
     if not waits:
-        forfeited = union(forfeited, within(difference(binding, requested_dues), now_cell))
-    cause: Cause = (
-        "unavailable" if lost else "staff" if _is_by_staff(tables, actor_id, payment, before) else ""
-    )
-    fallback = approved_dues if waits else ()
-    return replace(payment, dues=dues, approved_dues=fallback, forfeited=forfeited, unseen=False), cause
+        given_up = within(difference(binding, wanted), principles.next_cell(context.now_ms))
+        forfeited = union(forfeited, given_up)
+        approved_dues = ()
+    payment = replace(payment, dues=dues, approved_dues=approved_dues, forfeited=forfeited, unseen=False)
+    if lost:
+        return payment, "unavailable"
+    if principles.is_by_staff(tables, actor_id, payment, before):
+        return payment, "staff"
+    return payment, ""
 
 
-def _price_of_change(
-    tables: Tables, before: Booking, want: BookSeat, now_ms: int, *, is_replacement: bool
+def _dues_of_move(
+    tables: Tables, context: ApplyContext, actor_id: str, before: Booking, want: BookSeat, lost: Ranges
 ) -> Dues:
-    """Return the dues of a booking after a move.
-
-    Time that the booking already holds keeps its price, even if it was booked before passes were required. Past slots add no cost.
-    On a replacement for an unusable seat, time that was free stays free, whatever the new seat costs.
-    """
-    tariff = prices.Tariff(tables, before.user_id, want.space_id)
-    unit = tariff.unit_of(want.seat_id)
-    retained: Dues = ()
-    added = prices.price(tables, unit, want)
-    places = (
-        (before, payment_of(tables, before).dues),
-        (approved_booking(tables, before), prices.approved_dues(tables, before)),
+    """Return the dues of the new seat and time, without the lost time that has passed."""
+    payment = payment_of(tables, before)
+    now_ms = context.now_ms
+    is_replacement = principles.is_free_replacement(tables, actor_id, payment, before, now_ms)
+    dues = principles.change_costs_what_it_adds(
+        tables, payment, before, want, now_ms, is_replacement=is_replacement
     )
-    for booking, dues in places:
-        if booking is None:
-            continue
-        if booking.space_id == want.space_id and tariff.unit_of(booking.seat_id) == unit:
-            retained += within(dues, *policies.range_of(want))
-            added = outside(added, booking.start_cell, booking.end_cell)
-            if unit == "day":
-                added = _without_free(tables, added, want, booking, dues)
-        elif is_replacement:
-            dues_there = tuple(replace(due, space_id=want.space_id) for due in dues)
-            added = _without_free(tables, added, want, booking, dues_there)
-    if before.start_cell * CELL_MS <= now_ms:
-        added = within(added, lost_time.slot_start(tables, before, now_ms))
-    return union(retained, added)
+    if tables.version < gates.LOSS_RECORDED:
+        return deprecated.without_past_loss(dues, lost, principles.next_cell(now_ms))
+    return principles.lost_time_costs_nothing(dues, lost_time.elapsed(lost, now_ms))
 
 
-def _without_free(tables: Tables, added: Dues, want: BookSeat, booking: Booking, dues: Dues) -> Dues:
-    """Return `added` without the time that the booking holds free of charge. At a desk, such time makes its whole date free."""
-    if not added:
-        return added
-    free = difference(prices.dated(tables, added[0].unit, want, booking.start_cell, booking.end_cell), dues)
-    if added[0].unit != "day":
-        return difference(added, free)
-    free_days = {due.day for due in free}
-    return tuple(due for due in added if due.day not in free_days)
+def _cap_unchecked_change(
+    tables: Tables, before: Booking, want: BookSeat | int, dues: Dues, *, waits: bool
+) -> Dues:
+    """Limit the dues to the time that is already paid for, if the change skips the balance check.
+
+    Leaving early skips the check, and so does a move to a seat that costs no pass.
+    """
+    current_dues = payment_of(tables, before).dues
+    approved_dues = prices.approved_dues(tables, before)
+    if isinstance(want, BookSeat):
+        if prices.Tariff(tables, before.user_id, want.space_id).unit_of(want.seat_id) is not None:
+            return dues
+        return intersection(approved_dues or current_dues, dues)
+    if waits or approved_booking(tables, before) is None:
+        return intersection(current_dues, dues)
+    return intersection(approved_dues, dues)
 
 
-def after_answer(payment: Payment, *, approved: bool) -> Bill:
-    """Return the bill after staff has approved or declined a request, or a pending change has expired."""
-    if approved:
-        return replace(payment, approved_dues=()), ""
+def after_approval(payment: Payment) -> Bill:
+    """Return the bill after staff has approved a request."""
+    return replace(payment, approved_dues=()), ""
+
+
+def after_decline(payment: Payment) -> Bill:
+    """Return the bill after staff has declined a pending change, or the change has expired."""
     dues = payment.approved_dues or intersection(payment.dues, payment.forfeited)
     return replace(payment, dues=dues, approved_dues=()), "declined"
 
@@ -140,103 +115,68 @@ def after_end(
     tables: Tables, context: ApplyContext, before: Booking, ended: Booking, actor_id: str, *, revoked: bool
 ) -> Bill:
     """Return the bill for a cancelled, released or declined booking. `revoked` means that a change of the space cancelled it."""
-    payment, now_ms = payment_of(tables, before), context.now_ms
-    approved = approved_booking(tables, before)
-    place = approved or before
+    payment = payment_of(tables, before)
+    now_ms = context.now_ms
+    place = approved_booking(tables, before) or before
     lost = lost_time.lost_ranges(tables, place, payment.affected_ms, revoked_ms=now_ms if revoked else 0)
-    cause: Cause = ""
-    if ended.status == "declined":
-        cause = "declined"
-    elif lost or lost_time.is_disrupted(tables, place, now_ms):
-        cause = "unavailable"
-    elif _is_by_staff(tables, actor_id, payment, before):
-        cause = "staff"
-    elif cutoff.is_unseen_promotion(tables, before, 0 if ended.status == "released" else now_ms):
-        cause = "promotion"
-    if (
-        approved is None
-        or cause == "promotion"
-        or (cause == "unavailable" and before.id in tables.check_ins.expected)
-        or (
-            _is_by_staff(tables, actor_id, payment, before)
-            and not revoked
-            and _is_undone(tables, before, now_ms)
-        )
-    ):
-        paid_until = 0
-    elif ended.status == "released":
-        paid_until = MAX_CELL
-    elif used_cells(ended) or approved.start_cell != before.start_cell:
-        paid_until = lost_time.slot_end(tables, approved, now_ms)
-    else:
-        paid_until = 0
-    owed = _without_lost(prices.approved_dues(tables, before) or payment.dues, lost)
-    used = within(intersection(owed, prices.approved_dues(tables, before)), 0, paid_until)
+    by_staff = principles.is_by_staff(tables, actor_id, payment, before)
+    cause = _cause_of_end(tables, before, ended, lost, now_ms, by_staff=by_staff)
+    charged_until = _charged_until(tables, before, ended, cause, now_ms, by_staff=by_staff and not revoked)
+    approved_dues = prices.approved_dues(tables, before)
+    owed = principles.lost_time_costs_nothing(approved_dues or payment.dues, lost)
+    used = within(intersection(owed, approved_dues), 0, charged_until)
     dues = union(used, intersection(owed, payment.forfeited))
     forfeited = intersection(dues, payment.forfeited)
     return Payment(payment.booking_id, payment.user_id, dues, (), payment.paid, forfeited), cause
 
 
-def after_disruption(tables: Tables, booking: Booking) -> Bill:
-    """Return the bill for a finished booking that was kept despite a closure or a seat outage.
+def _cause_of_end(
+    tables: Tables, before: Booking, ended: Booking, lost: Ranges, now_ms: int, *, by_staff: bool
+) -> Cause:
+    if ended.status == "declined":
+        return "declined"
+    if lost or lost_time.is_disrupted(tables, approved_booking(tables, before) or before, now_ms):
+        return "unavailable"
+    if by_staff:
+        return "staff"
+    if principles.is_late_promotion_returned(tables, before, ended, now_ms):
+        return "promotion"
+    return ""
 
-    If all of its time was lost but the user checked in afterwards, the time counts as used and is not refunded.
-    """
+
+def _charged_until(
+    tables: Tables, before: Booking, ended: Booking, cause: Cause, now_ms: int, *, by_staff: bool
+) -> int:
+    """Return the cell up to which an ended booking pays for its approved time, or 0 if all of that time is refunded."""
+    approved = approved_booking(tables, before)
+    if approved is None or cause == "promotion":
+        return 0
+    if cause == "unavailable" and before.id in tables.check_ins.expected:
+        return 0
+    if by_staff and principles.staff_can_refund_in_full(tables, before, now_ms):
+        return 0
+    if ended.status == "released":
+        return MAX_CELL  # A no-show pays in full.
+    if used_cells(ended) or approved.start_cell != before.start_cell:
+        return lost_time.slot_end(tables, approved, now_ms)
+    return 0
+
+
+def after_disruption(tables: Tables, booking: Booking) -> Bill:
+    """Return the bill for a finished booking that was kept despite a closure or a seat outage."""
     payment = payment_of(tables, booking)
+    lost = _refundable_loss(tables, booking, payment)
+    dues = principles.lost_time_costs_nothing(payment.dues, lost)
+    approved_dues = principles.lost_time_costs_nothing(payment.approved_dues, lost)
+    return replace(payment, dues=dues, approved_dues=approved_dues, affected_ms=0), "unavailable"
+
+
+def _refundable_loss(tables: Tables, booking: Booking, payment: Payment) -> Ranges:
     if booking.status == "requested" and tables.version >= gates.LOSS_REFUNDED_DURING_CHANGE:
         booking = approved_booking(tables, booking) or booking
-    lost = (
-        lost_time.lost_ranges(tables, booking, payment.affected_ms) if booking.status == "confirmed" else []
-    )
-    if lost == [(booking.start_cell, booking.end_cell)] and any(
-        entry.kind == "checked-in" and entry.at_ms > payment.affected_ms
-        for entry in tables.bookings.history_of(booking)
-    ):
-        lost = []
-    return replace(
-        payment,
-        dues=_without_lost(payment.dues, lost),
-        approved_dues=_without_lost(payment.approved_dues, lost),
-        affected_ms=0,
-    ), "unavailable"
-
-
-def _without_lost(dues: Dues, lost: lost_time.Ranges) -> Dues:
-    """Return the dues minus the lost time. A room's lost minutes are free; a desk day is free if at least half of its time is lost."""
-    if not lost:
-        return dues
-    usable = dues
-    for start, end in lost:
-        usable = outside(usable, start, end)
-    booked, left = _cells_by_day(dues), _cells_by_day(usable)
-    desks = (due for due in dues if due.unit == "day" and 2 * left[due.day] > booked[due.day])
-    return (*desks, *(due for due in usable if due.unit != "day"))
-
-
-def _cells_by_day(dues: Dues) -> Counter[int]:
-    cells: Counter[int] = Counter()
-    for due in dues:
-        cells[due.day] += due.end_cell - due.start_cell
-    return cells
-
-
-def _is_by_staff(tables: Tables, actor_id: str, payment: Payment, booking: Booking) -> bool:
-    """Return whether the actor is staff acting on another user's booking. Staff who change their own booking count as members."""
-    return (
-        actor_id != payment.user_id
-        and actor_id in tables.accounts.users
-        and policies.is_staff(tables, actor_id, booking.space_id)
-    )
-
-
-def _is_undone(tables: Tables, booking: Booking, now_ms: int) -> bool:
-    """Return whether a cancellation by staff counts as undoing the booking.
-
-    That requires a cancellation within STAFF_UNDO_MS of the booking's start or creation. There must also be no check-in, unless
-    the owner neither made the booking nor checked in personally.
-    """
-    if now_ms > max(booking.start_cell * CELL_MS, booking.created_at_ms) + STAFF_UNDO_MS:
-        return False
-    entries = history.history_of(tables, booking)
-    arrivals = [entry.by_user_id for entry in entries if entry.kind == "checked-in"]
-    return not arrivals or (entries[0].by_user_id != booking.user_id and booking.user_id not in arrivals)
+    if booking.status != "confirmed":
+        return []
+    lost = lost_time.lost_ranges(tables, booking, payment.affected_ms)
+    if principles.is_used_despite_loss(tables, booking, payment, lost):
+        return []
+    return lost

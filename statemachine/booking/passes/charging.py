@@ -21,18 +21,11 @@ from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes import bills, deprecated, prices
 from deskraft.statemachine.booking.passes.dues import Dues, amounts, union, within
-from deskraft.statemachine.booking.passes.model import (
-    PAID_ELSEWHERE,
-    AccountKey,
-    Cause,
-    Lot,
-    Paid,
-    Payment,
-    Unit,
-)
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, AccountKey, Cause, Lot, Paid, Payment
 from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.booking.policies import LimitViolation
 from deskraft.statemachine.spaces.spaces.model import Limit
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -179,12 +172,12 @@ def note_prepaid(tables: Tables, context: ApplyContext, booking: Booking, want: 
     """Record that a new booking was paid for elsewhere. Its moves reuse that payment, and no account gets a refund from it."""
     if tables.version < gates.IMPORTS_PREPAID:
         return
-    unit: Unit = "room_hour" if tables.spaces.is_room(want.space_id, want.seat_id) else "day"
+    unit = Tariff(tables, booking.user_id, want.space_id).unit_if_charged(want.seat_id)
     # A desk day that real passes have paid for is left out, so that cancelling its other bookings still refunds them.
     dues = tuple(
         due
         for due in prices.price(tables, unit, want)
-        if unit != "day" or not tables.passes.is_day_charged((booking.user_id, due.space_id, due.day))
+        if not is_per_date(unit) or not tables.passes.is_day_charged((booking.user_id, due.space_id, due.day))
     )
     # The expiry time 0 makes a booking use this payment before any real pass.
     key = AccountKey(booking.user_id, "", unit)
@@ -212,7 +205,7 @@ def charge_change(
     if tables.version < gates.PASS_SETTLEMENT:
         deprecated.charge_change(tables, context, before, want, waits=waits)
     elif want is None:
-        charge(tables, context, *bills.after_answer(bills.payment_of(tables, before), approved=False))
+        charge(tables, context, *bills.after_decline(bills.payment_of(tables, before)))
     elif before.id in tables.passes.payments or prices.is_required_somewhere(
         tables, before.user_id, want.space_id if isinstance(want, BookSeat) else before.space_id
     ):
@@ -226,7 +219,7 @@ def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> 
     if tables.version < gates.PASS_SETTLEMENT:
         deprecated.charge_booking(tables, context, booking, payment.dues)
     else:
-        charge(tables, context, *bills.after_answer(payment, approved=True))
+        charge(tables, context, *bills.after_approval(payment))
 
 
 def charge_ended(

@@ -1,4 +1,4 @@
-"""Pass charging in rules version 3. It is frozen, so that old logs replay unchanged; `bills.py` and `settlement.py` have the current rules."""
+"""Pass charging in rules versions 3 and 4. It is frozen, so that old logs replay unchanged; `bills.py` and `settlement.py` have the current rules."""
 
 from __future__ import annotations
 
@@ -10,13 +10,22 @@ from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.bookings.usage import used_cells
+from deskraft.statemachine.booking.lost_time import Ranges
 from deskraft.statemachine.booking.passes import prices
-from deskraft.statemachine.booking.passes.dues import Dues, within
-from deskraft.statemachine.booking.passes.model import Due, Paid, PassAccount, Payment, Unit
+from deskraft.statemachine.booking.passes.dues import Dues, outside, within
+from deskraft.statemachine.booking.passes.model import Due, Paid, PassAccount, Payment
 from deskraft.statemachine.booking.passes.prices import Tariff
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+
+def without_past_loss(dues: Dues, lost: Ranges, now_cell: int) -> Dues:
+    """Return a move's dues without the lost time before `now_cell`. Version 4 cuts that time out of desk days too."""
+    for start, end in lost:
+        dues = outside(dues, start, min(end, now_cell))
+    return dues
 
 
 def price_of_change(tables: Tables, tariff: Tariff, before: Booking, want: BookSeat, now_ms: int) -> Dues:

@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.booking.passes.model import Due, Unit
+from deskraft.statemachine.booking.passes.model import Due
+from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.limits import MAX_CELL
 from deskraft.statemachine.record import CELL_MINUTES
 
@@ -69,17 +70,22 @@ def union(*parts: Dues) -> Dues:
     return tuple(joined)
 
 
+def of_unit(dues: Dues, unit: Unit) -> Dues:
+    """Return the dues that are paid in this unit."""
+    return tuple(due for due in dues if due.unit == unit)
+
+
 def item_of(due: Due) -> Item:
     """Return the billable item (unit, space and date) of a due."""
     return Item(due.unit, due.space_id, due.day)
 
 
 def amounts(dues: Dues) -> dict[Item, int]:
-    """Return the cost per item of non-overlapping dues: one day for each desk date, and minutes for rooms."""
+    """Return the cost per item of non-overlapping dues: one day for each date, or minutes."""
     costs: dict[Item, int] = {}
     for due in dues:
         item, minutes = item_of(due), (due.end_cell - due.start_cell) * CELL_MINUTES
-        costs[item] = 1 if due.unit == "day" else costs.get(item, 0) + minutes
+        costs[item] = 1 if is_per_date(due.unit) else costs.get(item, 0) + minutes
     return costs
 
 

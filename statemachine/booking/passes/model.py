@@ -1,4 +1,4 @@
-"""Passes: records, the command and its event. Amounts are days for the unit `day`, and minutes for `room_hour`."""
+"""Passes: records, the command and its event. Amounts are days or minutes, depending on the unit (`units.py`)."""
 
 from __future__ import annotations
 
@@ -6,10 +6,9 @@ from typing import Literal, NamedTuple
 
 from msgspec.structs import replace
 
+from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.record import Record
 
-Unit = Literal["day", "room_hour"]
-UNITS: tuple[Unit, ...] = ("day", "room_hour")
 LineKind = Literal["granted", "corrected", "spent", "refunded", "expired"]
 # The reason for a ledger line; empty for an ordinary booking, cancellation or expiry.
 Cause = Literal["", "moved", "unavailable", "staff", "declined", "promotion", "erased"]
@@ -72,6 +71,10 @@ class PassAccount(Record, frozen=True):
     def balance(self) -> int:
         """The remaining amount, including expired lots whose expiry has not been recorded yet."""
         return self.granted + self.corrected - self.spent - self.expired
+
+    def amount_with(self, terms: tuple[int, int]) -> int:
+        """Return the remaining amount of the lot with these expiry dates, or 0."""
+        return next((lot.amount for lot in self.lots if lot.terms == terms), 0)
 
 
 class Due(Record, frozen=True):
@@ -183,13 +186,6 @@ class PassesChanged(Record, frozen=True, tag="passes-changed"):
     balance: int
     by_user_id: str
     at_ms: int
-
-
-def in_units(unit: Unit, amount: int) -> int | float:
-    """Convert a stored amount to its display unit: days stay days, and room minutes become hours."""
-    if unit == "day":
-        return amount
-    return round(amount / 60, 4) if amount % 60 else amount // 60
 
 
 PassCommand = AdjustPasses

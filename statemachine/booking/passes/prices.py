@@ -14,7 +14,8 @@ from deskraft.statemachine.accounts.users.model import NOBODY
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.passes.dues import Dues
-from deskraft.statemachine.booking.passes.model import Due, Unit
+from deskraft.statemachine.booking.passes.model import Due
+from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, offset_at
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Offsets
@@ -54,6 +55,10 @@ class Tariff:
         """Return the pass unit in which a seat is paid, or None if the seat is free of charge."""
         if not (self.everywhere or policies.zone_name(self._tables, self._space_id, seat_id) in self._zones):
             return None
+        return self.unit_if_charged(seat_id)
+
+    def unit_if_charged(self, seat_id: str) -> Unit:
+        """Return the unit that pays for a seat where passes are required."""
         return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else "day"
 
 
@@ -76,9 +81,11 @@ def cheapest_first(tables: Tables, user_id: str, space_id: str, seat_ids: Iterab
 def price(tables: Tables, unit: Unit | None, want: BookSeat) -> Dues:
     """Return the dues of a new booking; empty if `unit` is None."""
     start, end = policies.range_of(want)
-    if unit == "room_hour" and tables.version < gates.PASS_SETTLEMENT:
+    if unit is None:
+        return ()
+    if not is_per_date(unit) and tables.version < gates.PASS_SETTLEMENT:
         return (Due(unit, want.space_id, 0, start, end),)
-    return () if unit is None else dated(tables, unit, want, start, end)
+    return dated(tables, unit, want, start, end)
 
 
 def dated(tables: Tables, unit: Unit, want: BookSeat, start_cell: int, end_cell: int) -> Dues:

@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking.passes.model import UNITS, AccountKey
+from deskraft.statemachine.booking.passes.model import AccountKey
 from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.limits import LEDGER_SWEEP_STEP
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables

@@ -16,10 +16,13 @@ from deskraft.statemachine.booking.passes.model import (
     Adjustment,
     AdjustPasses,
     LedgerLine,
+    LineKind,
+    Lot,
+    PassAccount,
     PassesChanged,
-    in_units,
 )
 from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_holders
 from deskraft.statemachine.limits import (
     MAX_IMPORTED,
@@ -41,92 +44,159 @@ def adjust_passes(
     tables: Tables, context: ApplyContext, envelope: Envelope, command: AdjustPasses
 ) -> Outcome:
     """Grant or correct passes, as staff of any space. Return the ledger line for a single grant or correction, and counts for an import."""
-    actor_id, items = envelope.scope, command.items
+    actor_id = envelope.scope
+    items = command.items
     if not policies.tends_some_desk(tables, actor_id):
         return context.refuse("forbidden")
-    if not 0 < len(items) <= MAX_IMPORTED or not all(map(_is_valid, items)):
+    if not 0 < len(items) <= MAX_IMPORTED:
         return context.refuse("malformed")
-    is_single = len(items) == 1 and items[0].kind != "set"
+    if not all(map(_is_valid, items)):
+        return context.refuse("malformed")
+    if len(items) > 1 or items[0].kind == "set":
+        return _import_balances(tables, context, actor_id, items)
     transaction = Transaction(tables, context)
-    results = [adjust(tables, context, transaction, actor_id, item) for item in items]
+    result = adjust(transaction, actor_id, items[0])
+    assert result is not None, "a valid grant or correction has an amount"
+    if not isinstance(result, LedgerLine):
+        return context.refuse(result)
+    return _commit_line(transaction, result)
+
+
+def _commit_line(transaction: Transaction, line: LedgerLine) -> Outcome:
+    """Commit one change by staff, announce and audit it, and return its ledger line."""
+    tables, context = transaction.tables, transaction.context
+    transaction.commit()
+    position = announce(context, line)
+    holder_id = line.key.user_id or line.key.group_id
+    detail = f"{in_units(line.key.unit, line.amount):+} {line.key.unit}"
+    audit.record(tables, context.index, position, line.by_user_id, f"passes-{line.kind}", holder_id, detail)
+    _serve_credited(tables, context, [line])
+    return Outcome("ok", context.index, position, Adjusted(replace(line, reason="")))
+
+
+def _import_balances(
+    tables: Tables, context: ApplyContext, actor_id: str, items: tuple[Adjustment, ...]
+) -> Outcome:
+    transaction = Transaction(tables, context)
+    results = [adjust(transaction, actor_id, item) for item in items]
     refused = tuple((number, result) for number, result in enumerate(results) if isinstance(result, str))
-    if refused and is_single:
-        return context.refuse(refused[0][1])
     if refused:
         return context.refuse("import-refused", details=Imported(0, 0, 0, refused))
     transaction.commit()
     lines = [result for result in results if isinstance(result, LedgerLine)]
     position = len(context.events)
     for line in lines:
-        context.record(
-            PassesChanged(*line.key, line.kind, line.amount, line.balance, actor_id, context.now_ms)
-        )
-    if is_single:
-        key = lines[0].key
-        detail = f"{in_units(key.unit, lines[0].amount):+} {key.unit}"
-        subject = key.user_id or key.group_id
-        audit.record(tables, context.index, position, actor_id, f"passes-{lines[0].kind}", subject, detail)
-    elif lines:
+        announce(context, line)
+    if lines:
         audit.record(
             tables, context.index, position, actor_id, "passes-imported", "", f"{len(lines)} changed"
         )
-    credited = [line.key for line in lines if line.amount > 0]
-    serve_holders(
-        tables, context, (key.user_id for key in credited), (key.group_id for key in credited if key.group_id)
-    )
-    if is_single:
-        return Outcome("ok", context.index, position, Adjusted(replace(lines[0], reason="")))
+    _serve_credited(tables, context, lines)
     added = sum(line.kind == "granted" for line in lines)
-    return Outcome(
-        "ok", context.index, position, Imported(added, len(lines) - added, len(items) - len(lines))
-    )
+    counts = Imported(added, len(lines) - added, len(items) - len(lines))
+    return Outcome("ok", context.index, position, counts)
+
+
+def announce(context: ApplyContext, line: LedgerLine) -> int:
+    """Record the event for a change by staff, and return the event's position."""
+    event = PassesChanged(*line.key, line.kind, line.amount, line.balance, line.by_user_id, context.now_ms)
+    return context.record(event)
+
+
+def _serve_credited(tables: Tables, context: ApplyContext, lines: list[LedgerLine]) -> None:
+    """Retry the waitlist entries of the holders whose balances these lines raise."""
+    keys = [line.key for line in lines if line.amount > 0]
+    user_ids = [key.user_id for key in keys]
+    group_ids = [key.group_id for key in keys if key.group_id]
+    serve_holders(tables, context, user_ids, group_ids)
 
 
 def _is_valid(item: Adjustment) -> bool:
-    key, lot = item.key, item.lot
-    return (
-        bool(key.user_id) != bool(key.group_id)
-        and abs(lot.amount) <= MAX_PASS_AMOUNT * (1 if key.unit == "day" else 60)
-        and {"grant": lot.amount > 0, "correct": lot.amount != 0, "set": lot.amount >= 0}[item.kind]
-        and 0 <= min(lot.terms) <= max(lot.terms) <= LAST_DATE
-        and 0 < lot.expires_ms <= NEVER_MS
-        and any(lot.terms) == (lot.expires_ms < NEVER_MS)
-        and (item.kind == "correct") <= len(item.reason) <= MAX_REASON_CHARS
-    )
+    has_one_holder = bool(item.key.user_id) != bool(item.key.group_id)
+    return has_one_holder and _is_amount_valid(item) and _are_terms_valid(item.lot) and _is_reason_valid(item)
 
 
-def adjust(
-    tables: Tables, context: ApplyContext, transaction: Transaction, actor_id: str, item: Adjustment
-) -> LedgerLine | Code | None:
+def _is_amount_valid(item: Adjustment) -> bool:
+    amount = item.lot.amount
+    if abs(amount) > MAX_PASS_AMOUNT * UNITS[item.key.unit].scale:
+        return False
+    if item.kind == "grant":
+        return amount > 0
+    if item.kind == "correct":
+        return amount != 0
+    return amount >= 0
+
+
+def _are_terms_valid(lot: Lot) -> bool:
+    if not all(0 <= day <= LAST_DATE for day in lot.terms):
+        return False
+    if any(lot.terms):
+        return 0 < lot.expires_ms < NEVER_MS
+    return lot.expires_ms == NEVER_MS
+
+
+def _is_reason_valid(item: Adjustment) -> bool:
+    if item.kind == "correct" and not item.reason:
+        return False
+    return len(item.reason) <= MAX_REASON_CHARS
+
+
+def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerLine | Code | None:
     """Apply one adjustment in a transaction. Return a ledger line with the total amount, a refusal code, or None if nothing changes."""
-    if (fault := _check_holder(tables, item.key)) is not None:
-        return fault
-    account, lot = transaction.open(item.key), item.lot
-    matching_lot = next((existing for existing in account.lots if existing.terms == lot.terms), None)
-    if item.kind == "set" and matching_lot is not None:
-        lot = replace(lot, amount=lot.amount - matching_lot.amount)
+    refusal = _check_holder(transaction.tables, item.key)
+    if refusal is not None:
+        return refusal
+    account = transaction.open(item.key)
+    lot = item.lot
+    if item.kind == "set":
+        lot = replace(lot, amount=lot.amount - account.amount_with(lot.terms))
+    if not lot.amount:
+        return None
     facts = {"by_user_id": actor_id, "reason": item.reason}
     if lot.amount > 0:
-        if lot.expires_ms <= context.now_ms:
-            return "pass-expired"
-        is_full = item.key not in tables.passes.accounts and len(tables.passes.accounts) >= MAX_PASS_ACCOUNTS
-        if is_full or (matching_lot is None and len(account.lots) >= MAX_PASS_LOTS):
-            return "too-many-passes"
-        transaction.add(account, lot, "corrected" if item.kind == "correct" else "granted", **facts)
-    elif not lot.amount:
-        return None
+        kind: LineKind = "corrected" if item.kind == "correct" else "granted"
+        refusal = _credit(transaction, account, lot, kind, **facts)
     elif item.kind == "set" or any(lot.terms):
-        if matching_lot is None or matching_lot.amount < -lot.amount:
-            return "balance-too-low"
-        transaction.add(account, lot, "corrected", **facts)
-    elif account.balance < -lot.amount:
-        return "balance-too-low"
+        refusal = _debit_one_lot(transaction, account, lot, **facts)
     else:
-        target = account.balance + lot.amount
-        while account.balance > target:
-            part = replace(account.lots[0], amount=min(account.balance - target, account.lots[0].amount))
-            account = transaction.take(account, part, "corrected", **facts)
-    return replace(transaction.lines[-1], amount=lot.amount)
+        refusal = _debit_earliest_lots(transaction, account, -lot.amount, **facts)
+    return refusal or replace(transaction.lines[-1], amount=lot.amount)
+
+
+def _credit(
+    transaction: Transaction, account: PassAccount, lot: Lot, kind: LineKind, **facts: object
+) -> Code | None:
+    accounts = transaction.tables.passes.accounts
+    if lot.expires_ms <= transaction.context.now_ms:
+        return "pass-expired"
+    if account.key not in accounts and len(accounts) >= MAX_PASS_ACCOUNTS:
+        return "too-many-passes"
+    if len(account.lots) >= MAX_PASS_LOTS and not account.amount_with(lot.terms):
+        return "too-many-passes"
+    transaction.add(account, lot, kind, **facts)
+    return None
+
+
+def _debit_one_lot(
+    transaction: Transaction, account: PassAccount, debit: Lot, **facts: object
+) -> Code | None:
+    if account.amount_with(debit.terms) < -debit.amount:
+        return "balance-too-low"
+    transaction.add(account, debit, "corrected", **facts)
+    return None
+
+
+def _debit_earliest_lots(
+    transaction: Transaction, account: PassAccount, amount: int, **facts: object
+) -> Code | None:
+    if account.balance < amount:
+        return "balance-too-low"
+    while amount:
+        earliest = account.lots[0]
+        part = replace(earliest, amount=min(amount, earliest.amount))
+        account = transaction.take(account, part, "corrected", **facts)
+        amount -= part.amount
+    return None
 
 
 def _check_holder(tables: Tables, key: AccountKey) -> Code | None:

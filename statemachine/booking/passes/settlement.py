@@ -1,11 +1,12 @@
 """Settles a booking: charges or refunds passes until the amount paid matches the amount owed.
 
 Passes are taken first from the booking's own payment, then from what its user has already paid for the same time, and only then
-from a balance. Passes that the booking no longer needs are refunded (`refunds.py`).
+from a balance (`purchases.py`). Passes that the booking no longer needs are refunded (`refunds.py`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -18,16 +19,17 @@ from deskraft.statemachine.booking.passes.dues import (
     amounts,
     difference,
     intersection,
+    of_unit,
     outside,
     union,
 )
-from deskraft.statemachine.booking.passes.model import UNITS, Cause, Lot, Paid, PassAccount, Payment
+from deskraft.statemachine.booking.passes.model import Cause, Paid, Payment
+from deskraft.statemachine.booking.passes.purchases import Needs, Purchase, choose_lots, latest_first
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 
 SETTLE_WORK = 20
 PART_WORK = 12  # Work units per due and per `Paid` entry.
-
-Needs = dict[Item, int]
 
 
 class _Cover(NamedTuple):
@@ -43,178 +45,183 @@ def settle(
 ) -> Shortfall | None:
     """Charge or refund the difference between `payment.paid` and the payment's dues. On a shortfall, charge nothing and return it.
 
-    With `reuse`, room time that the user's other bookings have forfeited pays first.
+    With `reuse`, time that the user's other bookings have paid for is not charged again.
     """
     parts = len(payment.dues) + len(payment.approved_dues) + len(payment.paid)
     transaction.context.work += SETTLE_WORK + PART_WORK * parts + parts * parts // 4
     payment = replace(payment, dues=union(payment.dues), approved_dues=union(payment.approved_dues))
     donors: list[Payment] = []
     if reuse:
-        payment, donors = _reuse_forfeited(transaction, payment)
-    needs, fallback = amounts(payment.dues), amounts(payment.approved_dues)
-    approved = _cover(fallback, _with_shared_days(transaction, payment, fallback | needs))
-    # A pending change ends up with either its approved or its requested time, so the same room minutes pay for both.
-    reusable = [
-        _paying_for(paid, item) for paid, item in approved.used if item.unit != "day" or item in needs
-    ]
-    requested = _cover(_cover(needs, reusable).unmet, approved.spare)
-    purchases = _choose_lots(transaction, payment.user_id, approved.unmet | requested.unmet)
+        payment, donors = never_pay_twice(transaction, payment)
+    cover = _cover_both_outcomes(transaction, payment)
+    purchases = choose_lots(transaction, payment.user_id, cover.unmet)
     if isinstance(purchases, Shortfall):
         return purchases
-    passes = [_rebook(transaction, payment, paid, item) for paid, item in approved.used + requested.used]
-    passes += [_spend(transaction, payment, *purchase) for purchase in purchases]
-    for changed in (*donors, replace(payment, paid=tuple(passes))):
-        transaction.payments[changed.booking_id] = changed
-    refunds.refund(transaction, payment, requested.spare, cause)
+    passes = [_rebook(transaction, payment, paid, item) for paid, item in cover.used]
+    passes += [_spend(transaction, payment, purchase) for purchase in purchases]
+    for donor in donors:
+        transaction.payments[donor.booking_id] = donor
+    transaction.payments[payment.booking_id] = replace(payment, paid=tuple(passes))
+    refunds.refund(transaction, payment, cover.spare, cause)
     return None
 
 
-def _reuse_forfeited(transaction: Transaction, payment: Payment) -> tuple[Payment, list[Payment]]:
-    """Reuse room time that the user paid for in another booking and no longer holds, as after a no-show. That time stays non-refundable.
+def never_pay_twice(transaction: Transaction, payment: Payment) -> tuple[Payment, list[Payment]]:
+    """Reuse hours that the user paid for in another booking and no longer holds, as after a no-show. That time stays non-refundable.
 
     Return the payment with those passes added, and the updated payments that they came from.
     """
-    tables, donors = transaction.tables, []
-    before = tables.passes.payments.get(payment.booking_id)
-    added = tuple(due for due in payment.dues if due.unit == "room_hour")
-    added = difference(added, () if before is None else before.dues + before.approved_dues)
-    for booking_id in tables.passes.room_payments_near(payment.user_id, added):
-        donor, booking = transaction.payment(booking_id), tables.bookings.by_id[booking_id]
+    donors = []
+    added = _added_hours(transaction, payment)
+    for booking_id in transaction.tables.passes.hourly_payments_near(payment.user_id, added):
+        donor = transaction.payment(booking_id)
         transaction.context.work += 2 + len(donor.dues) * (4 + len(added))
-        if booking_id == payment.booking_id or booking.status == "requested":
+        if booking_id == payment.booking_id or not added:
             continue
-        idle: Dues = tuple(due for due in donor.dues if due.unit == "room_hour")
-        if booking.status in LIVE:
-            idle = outside(idle, booking.start_cell, booking.end_cell)
-        if not (reused := idle and union(intersection(idle, added))):
-            continue
-        passes = _cover(amounts(reused), list(donor.paid))
-        rest = difference(donor.dues, reused)
-        donors.append(
-            replace(donor, dues=rest, forfeited=intersection(rest, donor.forfeited), paid=tuple(passes.spare))
-        )
-        added = difference(added, reused)
-        payment = replace(
-            payment,
-            approved_dues=payment.approved_dues and union(payment.approved_dues, reused),
-            forfeited=union(payment.forfeited, reused),
-            paid=(*(paid for paid, _ in passes.used), *payment.paid),
-        )
+        idle = _idle_dues(transaction, donor, added[0].unit)
+        reused = idle and union(intersection(idle, added))
+        if reused:
+            payment, donor = _take_over(payment, donor, reused)
+            donors.append(donor)
+            added = difference(added, reused)
     return payment, donors
 
 
-def _with_shared_days(transaction: Transaction, payment: Payment, needs: Needs) -> list[Paid]:
+def _added_hours(transaction: Transaction, payment: Payment) -> Dues:
+    """Return the dues in hours that the booking's stored payment does not have yet."""
+    hours = tuple(due for due in payment.dues if not is_per_date(due.unit))
+    stored = transaction.tables.passes.payments.get(payment.booking_id)
+    if stored is None:
+        return hours
+    return difference(hours, stored.dues + stored.approved_dues)
+
+
+def _idle_dues(transaction: Transaction, payment: Payment, unit: Unit) -> Dues:
+    """Return the time that a booking has paid for in this unit and no longer holds."""
+    booking = transaction.tables.bookings.by_id[payment.booking_id]
+    dues = of_unit(payment.dues, unit)
+    if booking.status == "requested":
+        return ()
+    if booking.status in LIVE:
+        return outside(dues, booking.start_cell, booking.end_cell)
+    return dues
+
+
+def _take_over(payment: Payment, donor: Payment, reused: Dues) -> tuple[Payment, Payment]:
+    """Move the reused dues and their passes from the donor to the payment. Return the payment and the donor."""
+    cover = _cover(amounts(reused), list(donor.paid))
+    rest = difference(donor.dues, reused)
+    donor = replace(donor, dues=rest, forfeited=intersection(rest, donor.forfeited), paid=tuple(cover.spare))
+    passes = tuple(paid for paid, _ in cover.used)
+    payment = replace(payment, forfeited=union(payment.forfeited, reused), paid=passes + payment.paid)
+    if payment.approved_dues:
+        payment = replace(payment, approved_dues=union(payment.approved_dues, reused))
+    return payment, donor
+
+
+def _cover_both_outcomes(transaction: Transaction, payment: Payment) -> _Cover:
+    """Match the booking's passes to its approved and its requested time.
+
+    A pending change ends up with only one of the two, so the same minutes pay for both. A desk day pays only for its own date.
+    """
+    requested_needs = amounts(payment.dues)
+    approved_needs = amounts(payment.approved_dues)
+    passes = _one_day_pays_for_all_desks(transaction, payment, approved_needs | requested_needs)
+    approved = _cover(approved_needs, passes)
+    reusable = [
+        _paying_for(paid, item)
+        for paid, item in approved.used
+        if not is_per_date(item.unit) or item in requested_needs
+    ]
+    additional_needs = _cover(requested_needs, reusable).unmet
+    requested = _cover(additional_needs, approved.spare)
+    return _Cover(approved.used + requested.used, requested.spare, approved.unmet | requested.unmet)
+
+
+def _one_day_pays_for_all_desks(transaction: Transaction, payment: Payment, needs: Needs) -> list[Paid]:
     """Return the passes available to a booking, including desk days already paid by the user's other bookings.
 
     A desk day that is shared with another booking cannot be moved to another date or refunded.
     """
-    paid_days, user_id = transaction.tables.passes.paid_days, payment.user_id
+    user_id = payment.user_id
     passes = [
-        paid
-        for paid in payment.paid
-        if paid.key.unit != "day"
-        or _item(paid) in needs
-        or len(paid_days[user_id, paid.space_id, paid.day]) == 1
+        paid for paid in payment.paid if _item(paid) in needs or not _is_shared(transaction, user_id, paid)
     ]
-    own = set(map(_item, passes))
+    own_items = set(map(_item, passes))
     for item in needs:
-        if item.unit == "day" and item not in own:
-            desk_day = user_id, item.space_id, item.day
-            shared = next(iter(paid_days.get(desk_day, {}).values()), transaction.new_days.get(desk_day))
-            if shared is not None:
-                passes.append(shared)
+        if not is_per_date(item.unit) or item in own_items:
+            continue
+        shared = transaction.paid_day((user_id, item.space_id, item.day))
+        if shared is not None:
+            passes.append(shared)
     return passes
 
 
+def _is_shared(transaction: Transaction, user_id: str, paid: Paid) -> bool:
+    if not is_per_date(paid.key.unit):
+        return False
+    return len(transaction.tables.passes.paid_days[user_id, paid.space_id, paid.day]) > 1
+
+
 def _cover(needs: Needs, passes: list[Paid]) -> _Cover:
-    """Match passes to needs, preferring passes that already pay for the same date.
-
-    The remaining passes are used earliest expiry first, and the latest date is matched first.
-    """
-    used, unmet = [], dict(needs)
-    spare = sorted(passes, key=lambda paid: paid.lot.order)
-    for same_date in (True, False):
-        for item in sorted(unmet, key=lambda item: -item.day) if spare else ():
-            rest = []
-            for paid in spare:
-                fits = (
-                    _item(paid) == item
-                    if same_date
-                    else paid.key.unit == item.unit and paid.lot.covers(item.day)
-                )
-                amount = min(unmet[item], paid.lot.amount) if fits else 0
-                if amount:
-                    used.append((paid.part(amount), item))
-                    unmet[item] -= amount
-                if amount < paid.lot.amount:
-                    rest.append(paid.part(paid.lot.amount - amount) if amount else paid)
-            spare = rest
-            if not unmet[item]:
-                del unmet[item]
-    return _Cover(used, spare, unmet)
+    """Match passes to needs, preferring passes that already pay for the same date. The others are used earliest expiry first."""
+    cover = _Cover([], sorted(passes, key=lambda paid: paid.lot.order), dict(needs))
+    for fits in (_already_pays_for, _can_pay_for):
+        if not cover.spare:
+            break
+        for item in latest_first(cover.unmet):
+            _cover_item(cover, item, fits)
+    return cover
 
 
-def _choose_lots(
-    transaction: Transaction, user_id: str, needs: Needs
-) -> list[tuple[PassAccount, Lot, Item]] | Shortfall:
-    """Choose the lots that pay for the needs, or return the shortfall.
-
-    For each date, the valid lot that expires first is chosen. On a tie, the user's own lot is preferred to a group's.
-    """
-    purchases = []
-    for unit in UNITS:
-        items = sorted((item for item in needs if item.unit == unit), key=lambda item: -item.day)
-        accounts = transaction.usable(user_id, unit) if items else []
-        balances, missing = [list(account.lots) for account in accounts], 0
-        for item in items:
-            amount = needs[item]
-            while amount and (choice := _first_valid(transaction, balances, item.day)) is not None:
-                holder, position = choice
-                lot = balances[holder].pop(position)
-                if lot.amount > amount:
-                    balances[holder].insert(position, replace(lot, amount=lot.amount - amount))
-                purchases.append((accounts[holder], replace(lot, amount=min(amount, lot.amount)), item))
-                amount -= min(amount, lot.amount)
-            missing += amount
-        if missing:
-            needed = sum(needs[item] for item in items)
-            return Shortfall(unit, needed, needed - missing)
-    return sorted(purchases, key=lambda purchase: purchase[2].day)
+def _cover_item(cover: _Cover, item: Item, fits: Callable[[Paid, Item], bool]) -> None:
+    """Use the spare passes that fit an item until its need is met. The cover is updated in place."""
+    rest = []
+    for paid in cover.spare:
+        if item not in cover.unmet or not fits(paid, item):
+            rest.append(paid)
+            continue
+        amount = min(cover.unmet[item], paid.lot.amount)
+        cover.used.append((paid.part(amount), item))
+        cover.unmet[item] -= amount
+        if not cover.unmet[item]:
+            del cover.unmet[item]
+        if amount < paid.lot.amount:
+            rest.append(paid.part(paid.lot.amount - amount))
+    cover.spare[:] = rest
 
 
-def _first_valid(transaction: Transaction, balances: list[list[Lot]], day: int) -> tuple[int, int] | None:
-    """Return the indexes `(balance, lot)` of the earliest-expiring lot that is valid for `day`, or None."""
-    candidates, examined = [], 0
-    for holder, lots in enumerate(balances):
-        for position, lot in enumerate(lots):
-            examined += 1
-            if lot.covers(day):
-                candidates.append((lot.order, holder, position))
-                break
-    transaction.context.work += examined
-    return min(candidates)[1:] if candidates else None
+def _already_pays_for(paid: Paid, item: Item) -> bool:
+    return _item(paid) == item
 
 
-def _spend(transaction: Transaction, payment: Payment, account: PassAccount, lot: Lot, item: Item) -> Paid:
+def _can_pay_for(paid: Paid, item: Item) -> bool:
+    return paid.key.unit == item.unit and paid.lot.covers(item.day)
+
+
+def _spend(transaction: Transaction, payment: Payment, purchase: Purchase) -> Paid:
+    key, lot, item = purchase
     facts = transaction.facts(payment, item.space_id, item.day)
-    transaction.take(transaction.open(account.key), lot, "spent", **facts)
-    now_ms, line = transaction.context.now_ms, transaction.lines[-1].number
-    paid = Paid(account.key, account.number, lot, item.space_id, item.day, now_ms, line)
-    if item.unit == "day":
+    account = transaction.take(transaction.open(key), lot, "spent", **facts)
+    line = transaction.lines[-1]
+    paid = Paid(key, account.number, lot, item.space_id, item.day, line.at_ms, line.number)
+    if is_per_date(item.unit):
         transaction.new_days[payment.user_id, item.space_id, item.day] = paid
     return paid
 
 
 def _rebook(transaction: Transaction, payment: Payment, paid: Paid, item: Item) -> Paid:
     """Move a spent pass to another date, even if the pass has expired. The ledger refunds the old date and charges the new date."""
-    if _item(paid) == item:
+    if _already_pays_for(paid, item):
         return paid
     moved = _paying_for(paid, item)
-    if (account := transaction.source_of(paid)) is None:
+    account = transaction.source_of(paid)
+    if account is None:
         return moved
-    old, new = (transaction.facts(payment, side.space_id, side.day) for side in (paid, moved))
+    old = transaction.facts(payment, paid.space_id, paid.day)
     credited = account.balance + paid.lot.amount
     transaction.write(account.key, "refunded", paid.lot, credited, cause="moved", reverses=paid.line, **old)
+    new = transaction.facts(payment, item.space_id, item.day)
     debit = replace(paid.lot, amount=-paid.lot.amount)
     transaction.write(account.key, "spent", debit, account.balance, cause="moved", **new)
     return replace(moved, line=transaction.lines[-1].number)

@@ -6,7 +6,7 @@ from bisect import bisect_left, insort
 from collections import OrderedDict
 from collections.abc import Iterable
 from itertools import chain, islice
-from typing import Any
+from typing import Any, cast
 
 from msgspec.structs import replace
 
@@ -14,7 +14,6 @@ from deskraft.statemachine.accounts.users.model import ERASED
 from deskraft.statemachine.booking.passes.model import (
     NEVER_MS,
     PAID_ELSEWHERE,
-    UNITS,
     AccountKey,
     Due,
     LedgerLine,
@@ -22,6 +21,7 @@ from deskraft.statemachine.booking.passes.model import (
     PassAccount,
     Payment,
 )
+from deskraft.statemachine.booking.passes.units import UNITS, Unit, is_per_date
 from deskraft.statemachine.keys import days_of
 from deskraft.statemachine.limits import LEDGER_LINES_EXAMINED, MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
 from deskraft.statemachine.record import CELL_MS
@@ -45,7 +45,7 @@ class PassStore:
         self.swept = 0  # The last line that the `retention.py` sweep has processed; 0 if none is running.
         # The remaining attributes are derived indexes.
         self.paid_days: dict[UserDay, dict[str, Paid]] = {}  # Paid desk days, by local date and booking.
-        self.room_days: dict[UserDay, dict[str, None]] = {}  # Ids of paid room bookings, by UTC day.
+        self.hourly_days: dict[UserDay, dict[str, None]] = {}  # Ids of bookings paid in hours, by UTC day.
         self.payments_of: dict[str, dict[str, None]] = {}  # Each user's booking ids, in `payments` order.
         # The space, first cell and booking id of each payment with `affected_ms`, sorted.
         self.affected: list[tuple[str, int, str]] = []
@@ -68,7 +68,7 @@ class PassStore:
         """Return the account that an expiry timer's subject id refers to."""
         unit, kind, holder_id = subject_id.split(" ", 2)
         ids = (holder_id, "") if kind == "user" else ("", holder_id)
-        return self.accounts[AccountKey(*ids, "day" if unit == "day" else "room_hour")]
+        return self.accounts[AccountKey(*ids, cast("Unit", unit))]
 
     def has_balance(self, now_ms: int, user_id: str = "", group_id: str = "") -> bool:
         """Return whether a user or a group has unexpired passes."""
@@ -85,8 +85,8 @@ class PassStore:
         self.payments_of.setdefault(payment.user_id, {})[booking_id] = None
         for desk_day, paid in _desk_days(payment):
             self.paid_days.setdefault(desk_day, {})[booking_id] = paid
-        for room_day in _room_days(payment.user_id, payment.dues):
-            self.room_days.setdefault(room_day, {})[booking_id] = None
+        for hourly_day in _hourly_days(payment.user_id, payment.dues):
+            self.hourly_days.setdefault(hourly_day, {})[booking_id] = None
         for entry in _affected_entries(payment):
             insort(self.affected, entry)
         if payment.affected_ms and dues:
@@ -99,8 +99,8 @@ class PassStore:
         _unlist(self.payments_of, payment.user_id, booking_id)
         for desk_day, _ in _desk_days(payment):
             _unlist(self.paid_days, desk_day, booking_id)
-        for room_day in _room_days(payment.user_id, payment.dues):
-            _unlist(self.room_days, room_day, booking_id)
+        for hourly_day in _hourly_days(payment.user_id, payment.dues):
+            _unlist(self.hourly_days, hourly_day, booking_id)
         for entry in _affected_entries(payment):
             del self.affected[bisect_left(self.affected, entry)]
         if payment.affected_ms:
@@ -120,9 +120,9 @@ class PassStore:
         paid = next(iter(self.paid_days.get(desk_day, {}).values()), None)
         return paid is not None and paid.account_number != PAID_ELSEWHERE
 
-    def room_payments_near(self, user_id: str, dues: Iterable[Due]) -> list[str]:
-        """Return the ids of the user's bookings that have paid for room time in the spaces and on the UTC days of these dues."""
-        lists = (self.room_days.get(room_day, ()) for room_day in _room_days(user_id, dues))
+    def hourly_payments_near(self, user_id: str, dues: Iterable[Due]) -> list[str]:
+        """Return the ids of the user's bookings that have paid in hours in the spaces and on the UTC days of these dues."""
+        lists = (self.hourly_days.get(hourly_day, ()) for hourly_day in _hourly_days(user_id, dues))
         return list(dict.fromkeys(chain.from_iterable(lists)))
 
     def add_line(self, line: LedgerLine, *, carry: bool = False) -> int:
@@ -255,14 +255,16 @@ def _affected_entries(payment: Payment) -> list[tuple[str, int, str]]:
 
 def _desk_days(payment: Payment) -> list[tuple[UserDay, Paid]]:
     return [
-        ((payment.user_id, paid.space_id, paid.day), paid) for paid in payment.paid if paid.key.unit == "day"
+        ((payment.user_id, paid.space_id, paid.day), paid)
+        for paid in payment.paid
+        if is_per_date(paid.key.unit)
     ]
 
 
-def _room_days(user_id: str, dues: Iterable[Due]) -> Iterable[UserDay]:
-    rooms = (due for due in dues if due.unit == "room_hour")
+def _hourly_days(user_id: str, dues: Iterable[Due]) -> Iterable[UserDay]:
+    hourly = (due for due in dues if not is_per_date(due.unit))
     return {
-        (user_id, due.space_id, day): None for due in rooms for day in days_of(due.start_cell, due.end_cell)
+        (user_id, due.space_id, day): None for due in hourly for day in days_of(due.start_cell, due.end_cell)
     }
 
 

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Paid, Payment
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.passes.units import is_per_date
 from deskraft.statemachine.booking.undo.model import UndoRecord
 from deskraft.statemachine.limits import EXACT_UNDO_MS
 from deskraft.statemachine.store.tables import ApplyContext, Tables
@@ -45,9 +46,9 @@ def _refunds_for(tables: Tables, record: UndoRecord, payment: Payment) -> list[t
 
     A user's bookings share a desk day, and only the last cancellation refunds it. So another booking's record may list that refund.
     """
-    refunds = [(record, refund) for refund in record.refunds if refund.key.unit != "day"]
+    refunds = [(record, refund) for refund in record.refunds if not is_per_date(refund.key.unit)]
     dues = payment.dues + payment.approved_dues
-    days = {(record.user_id, due.space_id, due.day) for due in dues if due.unit == "day"}
+    days = {(record.user_id, due.space_id, due.day) for due in dues if is_per_date(due.unit)}
     unpaid_days = {day for day in days if day not in tables.passes.paid_days}
     for booking_id in (record.booking_id, *reversed(tables.undo.by_user[record.user_id])):
         if not unpaid_days:
@@ -56,7 +57,7 @@ def _refunds_for(tables: Tables, record: UndoRecord, payment: Payment) -> list[t
         tables.meter.charge(1 + len(source.refunds))
         for refund in source.refunds:
             day = record.user_id, refund.space_id, refund.day
-            if refund.key.unit == "day" and day in unpaid_days:
+            if is_per_date(refund.key.unit) and day in unpaid_days:
                 unpaid_days.remove(day)
                 refunds.append((source, refund))
     return refunds

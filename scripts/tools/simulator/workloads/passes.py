@@ -13,7 +13,8 @@ from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, DayGrid, SeatBooked
 from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, Unit
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import EXACT_UNDO_MS, MAX_CELL
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
