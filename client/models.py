@@ -17,6 +17,7 @@ from deskraft.wire import (
     door,
     groups,
     mail_texts,
+    people_report,
     problems,
     spaces,
     tables,
@@ -53,6 +54,9 @@ SeatDay = spaces.SeatDayView
 SeatHistory = spaces.SeatHistoryView
 Occupancy = spaces.OccupancyView
 BookingReport = spaces.BookingReportView
+PeopleReport = people_report.PeopleReportView
+PersonUsage = people_report.PersonUsageView
+Usage = people_report.UsageView
 
 Booking = bookings.BookingView
 BookingPage = bookings.BookingsView

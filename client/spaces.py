@@ -13,6 +13,7 @@ from deskraft.client.models import (
     CheckInRule,
     DeskDay,
     Occupancy,
+    PeopleReport,
     Person,
     Request,
     Requests,
@@ -29,6 +30,7 @@ from deskraft.wire.bookings import PeopleView
 
 _REPORT = "/api/v1/admin/reports/occupancy"
 _BOOKINGS = "/api/v1/admin/reports/bookings"
+_BY_PERSON = "/api/v1/admin/reports/people"
 
 
 class Browsing(BaseClient):
@@ -199,6 +201,15 @@ class Browsing(BaseClient):
         query = {**_report_query(space_id, first, last, by, rooms), "format": "csv"}
         return (await self._decided(Call("GET", _BOOKINGS, query), signed=True)).body
 
+    async def people_report(self, space_id: str | None, first: str, last: str) -> PeopleReport:
+        """Return each person's booked hours, charges and no-shows over an inclusive range of local dates; for administrators."""
+        return await self._read(_BY_PERSON, PeopleReport, _period(space_id, first, last), signed=True)
+
+    async def people_report_xlsx(self, space_id: str | None, first: str, last: str) -> bytes:
+        """Return the report by person (see `people_report`) as an Excel workbook."""
+        query = {**_period(space_id, first, last), "format": "xlsx"}
+        return (await self._decided(Call("GET", _BY_PERSON, query), signed=True)).body
+
 
 def _having(attributes: Sequence[str], fields: Sequence[str]) -> dict[str, str | None]:
     return {"attributes": ",".join(attributes) or None, "fields": ",".join(fields) or None}
@@ -209,5 +220,9 @@ def _day_path(space_id: str) -> str:
 
 
 def _report_query(space_id: str | None, first: str, last: str, by: str, rooms: bool) -> dict[str, str]:
-    query = {"from": first, "to": last, "by": by} | ({"kind": "room"} if rooms else {})
+    return _period(space_id, first, last) | {"by": by} | ({"kind": "room"} if rooms else {})
+
+
+def _period(space_id: str | None, first: str, last: str) -> dict[str, str]:
+    query = {"from": first, "to": last}
     return query if space_id is None else {**query, "space_id": space_id}

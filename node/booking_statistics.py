@@ -227,7 +227,7 @@ async def _batches(
 ) -> AsyncIterator[Batch]:
     """Yield the bookings that may overlap the spans, keeping only rooms or only desks as each span specifies."""
     wants_rooms = {span.space.id: span.rooms for span in spans}
-    async for batch in _all_batches(state, archive, spans):
+    async for batch in all_batches(state, archive, spans):
         rooms = state.spaces.rooms.get(batch.space_id, ())
         is_seat_included = [(seat_id in rooms) == wants_rooms[batch.space_id] for seat_id in batch.seat_ids]
         if all(is_seat_included):
@@ -239,9 +239,10 @@ async def _batches(
             )
 
 
-async def _all_batches(
+async def all_batches(
     state: State, archive: ArchiveReader | None, spans: Sequence[Span]
 ) -> AsyncIterator[Batch]:
+    """Yield the bookings of desks and rooms that may overlap the spans."""
     ranges = {span.space.id: (span.start_cell - MAX_BOOKING_CELLS, span.end_cell) for span in spans}
     view = state.archive.view()  # Bookings that are archived after this point are returned by `scan`.
     # A booking with a pending change counts with its approved seat and time, which may lie in another range than the requested ones.

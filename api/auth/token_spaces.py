@@ -26,6 +26,7 @@ _FILTERED_BY_QUERY = frozenset(
         "/api/v1/rooms",
         "/api/v1/admin/reports/occupancy",
         "/api/v1/admin/reports/bookings",
+        "/api/v1/admin/reports/people",
     }
 )
 

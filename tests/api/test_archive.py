@@ -148,6 +148,7 @@ async def everything(past: Past, feed: str, index: int) -> dict[str, Any]:
         for space in ("hq", "york")
         for by in ("day", "seat", "hour", "group")
     ]
+    staff += [f"/api/v1/admin/reports/people?{DECEMBER}"]
     replica = past.node.replica
     return {
         **{path: await past.pages(path) for path in lists},

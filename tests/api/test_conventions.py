@@ -34,6 +34,7 @@ QUERIES = {
     "/api/v1/rooms": "?date=2026-12-01&time=10:00",
     "/api/v1/admin/reports/occupancy": "?space_id=hq&from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/reports/bookings": "?from=2026-12-01&to=2026-12-01",
+    "/api/v1/admin/reports/people": "?from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/export": "?what=people",
 }
 TAGGED = [call for call in API_ROUTES if call.tagged]

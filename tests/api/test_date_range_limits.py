@@ -18,6 +18,7 @@ FIRST = date(2026, 12, 1)
     [
         "/api/v1/admin/reports/occupancy?space_id=hq&",
         "/api/v1/admin/reports/bookings?space_id=hq&",
+        "/api/v1/admin/reports/people?space_id=hq&",
         "/api/v1/bookings/cancel-days",
         "/api/v1/admin/spaces/hq/days",
     ],

@@ -68,3 +68,4 @@ async def test_other_bookings_stay_readable_after_archive_file_is_declared_lost(
         assert answer.status == (404 if each["id"] in lost else 200)
         assert not (each["id"] in lost and each["id"] in exported)
     await stored.read(f"/api/v1/admin/reports/bookings?{DECEMBER}", stored.admin)
+    await stored.read(f"/api/v1/admin/reports/people?{DECEMBER}", stored.admin)

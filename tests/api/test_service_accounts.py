@@ -83,6 +83,7 @@ async def test_space_restricted_token_cannot_access_other_spaces(
         "/api/v1/spaces/hq/day?date=2026-12-01": None,
         "/api/v1/admin/spaces/hq/checkin": {"grace_minutes": 15},
         "/api/v1/admin/reports/bookings?space_id=hq&from=2026-12-01&to=2026-12-02": None,
+        "/api/v1/admin/reports/people?space_id=hq&from=2026-12-01&to=2026-12-02": None,
         "/api/v1/events?limit=9&space=hq": None,
         "/history?space_id=hq": None,
         f"{BOOKINGS}/{booking}": None,

@@ -386,6 +386,7 @@ async def test_admin_views_pass_accessibility_check_on_phone_in_dark_theme_and_r
         "people",
         "audit",
         "reports",
+        "month",
         "tables",
         "mails",
         "programs",

@@ -116,7 +116,7 @@ async def test_admin_menu_groups_views_into_five_sections(page: Page) -> None:
     groups = {
         "Spaces": ["spaces"],
         "People": ["people", "groups", "registration"],
-        "Reports": ["reports", "tables"],
+        "Reports": ["reports", "month", "tables"],
         "Integrations": ["mails", "webhooks", "programs"],
         "Security": ["factors", "sso", "audit", "security"],
     }

@@ -21,6 +21,11 @@ from deskraft.statemachine.state import State
 from deskraft.wire.spaces import BookingFiguresView, BookingReportView
 
 BY = ("day", "seat", "zone", "group", "space", "lead")
+PERIOD = (
+    SPACE,
+    day_parameter("from", "The first day, local to the space.", required=True),
+    day_parameter("to", "The last day, included.", required=True),
+)
 
 
 ROUTES = Routes()
@@ -31,9 +36,7 @@ ROUTES = Routes()
     "Report bookings, people, no-shows and lead times",
     {200: BookingReportView},
     query=(
-        SPACE,
-        day_parameter("from", "The first day, local to the space.", required=True),
-        day_parameter("to", "The last day, included.", required=True),
+        *PERIOD,
         choice("by", BY, "What to group the rows by. Defaults to `day`."),
         KIND,
         FORMAT,
@@ -53,16 +56,12 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
     state, _user = await require_admin(context)
     query = context.query
     first, last, by = query["from"], query["to"], query.get("by", "day")
-    if not 0 <= (last - first).days < MAX_REPORT_DAYS:
-        raise parameter_error("to", f"must be `from` or up to {MAX_REPORT_DAYS - 1} days later")
+    spaces = chosen_spaces(context, state)
     space_id = query.get("space_id")
-    if space_id is not None and space_id not in state.spaces.by_id:
-        raise ApiError("unknown-space")
     if space_id is None and by in ("seat", "zone"):
         raise parameter_error(
             "space_id", "is required for seats and zones, because their names are unique only within a space"
         )
-    spaces = [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
     rooms = query.get("kind") == "room"
     with context.services.concurrency.report():
         total, figures_by_key = await figures_of(
@@ -89,6 +88,17 @@ async def booking_report(context: RequestContext, _: None) -> web.Response:
         cells = ([getattr(row, name) for name in columns] for row in rows)
         return await table_response(context, f"bookings-{by}-{first}-{last}", columns, cells)
     return json_response(view, context.index)
+
+
+def chosen_spaces(context: RequestContext, state: State) -> list[Space]:
+    """Check the parameters of `PERIOD`, and return the spaces that they select. Raises `ApiError`."""
+    query = context.query
+    if not 0 <= (query["to"] - query["from"]).days < MAX_REPORT_DAYS:
+        raise parameter_error("to", f"must be `from` or up to {MAX_REPORT_DAYS - 1} days later")
+    space_id = query.get("space_id")
+    if space_id is not None and space_id not in state.spaces.by_id:
+        raise ApiError("unknown-space")
+    return [space for space in state.spaces.by_id.values() if space_id in (None, space.id)]
 
 
 def _names(state: State, spaces: list[Space], first: date, last: date, by: str) -> dict[str, str]:

@@ -17,7 +17,7 @@ export * from "./texts.js";
 const SECTIONS = {
   spaces: ["spaces", "organisation"],
   people: ["people", "groups", "registration"],
-  reports: ["reports", "tables"],
+  reports: ["reports", "month", "tables"],
   integrations: ["mails", "webhooks", "programs"],
   security: ["factors", "sso", "audit", "security"],
 };

@@ -5,6 +5,7 @@ import factors from "./factors.js";
 import groups from "./groups.js";
 import importPage from "./import.js";
 import mails from "./mails.js";
+import month from "./month.js";
 import organisation from "./organisation.js";
 import people from "./people.js";
 import programs from "./programs.js";
@@ -31,6 +32,7 @@ export default [
   audit,
   securityLog,
   reports,
+  month,
   tables,
   importPage,
   mails,

@@ -66,7 +66,7 @@ def report(
 ) -> None:
     """Show occupancy or booking statistics.
 
-    For administrators. In the weekly heat map, darker cells mean higher occupancy.
+    For administrators. In the weekly heat map, darker cells mean higher occupancy. `deskraft month` reports by person.
 
     \b
     Examples:

@@ -1,0 +1,111 @@
+// The month's end screen: one table of booked hours, charges and no-shows by person, which is also a workbook.
+
+import { load } from "../../lib/components.js";
+import { choice, el, fill, setOptions } from "../../lib/dom.js";
+import { saveExport } from "../../lib/download.js";
+import { locale, translate } from "../../lib/i18n.js";
+import { LiveData } from "../../lib/live.js";
+import { api } from "../../lib/requests.js";
+import { note } from "../../lib/route.js";
+import { dataTable, tableRow } from "../../lib/table.js";
+import { daysAfter, today, zoneHere } from "../../lib/time.js";
+import { button, empty } from "../../lib/ui.js";
+import { amountText } from "../passes/parts.js";
+import { field, frame, href, readSpaces, spaceChoices, t } from "./common.js";
+
+const PATH = "/api/v1/admin/reports/people";
+const MONTHS_OFFERED = 36;
+const CLOSING_DAYS = 7; // During a month's first days, the screen opens on the month before.
+const CHARGES = { charged_desk_hours: "desk_hour", charged_room_hours: "room_hour", charged_days: "day" };
+
+const monthOf = (date) => date.slice(0, 7);
+const dayBefore = (month) => daysAfter(`${month}-01`, -1);
+const monthAfter = (month) => monthOf(daysAfter(`${month}-01`, 31));
+
+/** Build the choice of a month, from the next month backwards. */
+function monthChoice(asked) {
+  const date = today(zoneHere());
+  const months = [monthAfter(monthOf(date))];
+  while (months.length < MONTHS_OFFERED) months.push(monthOf(dayBefore(months.at(-1))));
+  const names = new Intl.DateTimeFormat(locale(), { month: "long", year: "numeric", timeZone: "UTC" });
+  const options = months.map((month) => [month, names.format(Date.parse(month))]);
+  const chosen = months.includes(asked) ? asked : monthOf(daysAfter(date, -CLOSING_DAYS));
+  return choice(options, chosen, { name: "month" });
+}
+
+function personCell({ user, name }) {
+  if (!name) return t("month.anonymous");
+  if (!user) return [name, el("small", { text: translate("desk.guest") })];
+  const link = el("a", { href: href("people", { id: user.id }), text: name });
+  return [link, name !== user.login && el("small", { text: user.login })];
+}
+
+const numberText = (value) => (value ? value.toLocaleString(locale(), { maximumFractionDigits: 2 }) : "");
+
+const chargedText = (usage) =>
+  Object.entries(CHARGES)
+    .filter(([name]) => usage[name])
+    .map(([name, unit]) => (usage[name] < 0 ? "−" : "") + amountText(usage[name], unit))
+    .join(", ");
+
+function table({ rows, total }) {
+  const headings = [t("month.deskHours"), t("month.roomHours"), t("month.charged"), t("noShows")];
+  // A phone has no room for the headings, and shows each cell's label instead.
+  const cells = (usage) =>
+    [
+      numberText(usage.desk_hours),
+      numberText(usage.room_hours),
+      chargedText(usage),
+      numberText(usage.no_shows),
+    ].map((text, column) => el("td", { text, data: { label: headings[column] } }));
+  return dataTable(
+    t("month"),
+    [t("month.person"), ...headings],
+    [
+      ...rows.map((row) => tableRow([personCell(row), ...cells(row)], { data: { row: row.kind } })),
+      tableRow([t("month.total"), ...cells(total)], { data: { row: "total" } }),
+    ],
+  );
+}
+
+function show(container, parameters) {
+  const month = monthChoice(parameters.month);
+  const space = el("select", { name: "space" });
+  const query = () => ({
+    from: `${month.value}-01`,
+    to: dayBefore(monthAfter(month.value)),
+    space_id: space.value,
+  });
+  const save = button(t("saveWorkbook"), () => saveExport(PATH, query(), `month-${month.value}`, "xlsx"));
+  const body = frame(container, "month", [save]);
+  const shown = el("section", { class: "stack admin-month" });
+  const live = new LiveData(shown, {
+    key: () => JSON.stringify(query()),
+    read: () => api.get(PATH, query()),
+    draw: (report) =>
+      fill(
+        shown,
+        report.charges_incomplete && el("p", { class: "warn", text: t("month.incomplete") }),
+        report.rows.length
+          ? [table(report), el("p", { class: "note", text: t("month.hint") })]
+          : empty(t("month.empty")),
+      ),
+  });
+  const change = () => {
+    note("admin/month", { month: month.value, space: space.value });
+    live.load();
+  };
+  load(body, async () => {
+    const spaces = await readSpaces();
+    setOptions(space, [["", t("allSpaces")], ...spaceChoices(spaces, parameters.space)], parameters.space);
+    const filters = [
+      field(t("month.month"), month),
+      spaces.length > 1 && field(translate("book.space"), space),
+    ];
+    fill(body, el("div", { class: "row filters", on: { change } }, filters), shown);
+    await live.load();
+  });
+  return live.stop;
+}
+
+export default { path: "admin/month", show };

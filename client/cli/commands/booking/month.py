@@ -1,0 +1,73 @@
+"""The `deskraft month` command, which shows a month's hours, charges and no-shows by person."""
+
+from __future__ import annotations
+
+from calendar import monthrange
+from datetime import datetime
+from pathlib import Path
+
+import click
+from rich.console import RenderableType
+
+from deskraft.client.cli import completion, context, render
+from deskraft.client.models import PeopleReport, PersonUsage, Usage
+
+INCOMPLETE = "Charges may be missing: the ledger no longer has the dates of some charges from that time."
+
+
+@click.command()
+@click.argument("start", metavar="YYYY-MM", type=click.DateTime(["%Y-%m"]))
+@click.option("--space", "space_id", type=completion.SPACE, help="Only this space. [default: all]")
+@click.option(
+    "--xlsx", "path", type=click.Path(path_type=Path), help="Write a workbook to this file instead."
+)
+@context.everywhere
+def month(start: datetime, space_id: str | None, path: Path | None) -> None:
+    """Report a month's hours, charges and no-shows by person.
+
+    For administrators.
+
+    \b
+    Examples:
+      deskraft month 2030-12
+      deskraft month 2030-12 --space hq --xlsx december.xlsx
+    """
+    _, days = monthrange(start.year, start.month)
+    first, last = start.date().isoformat(), start.date().replace(day=days).isoformat()
+    if path is None:
+        report = context.run(lambda client: client.people_report(space_id, first, last))
+        context.show(report, _table(report), hint=INCOMPLETE if report.charges_incomplete else "")
+        return
+    workbook = context.run(lambda client: client.people_report_xlsx(space_id, first, last))
+    with context.saving(path):
+        path.write_bytes(workbook)
+    context.show({"path": str(path)}, f"Wrote {path}.")
+
+
+def _table(report: PeopleReport) -> RenderableType:
+    if not report.rows:
+        return f"No bookings from {report.first_date} to {report.last_date}."
+    table = render.table("Person", "Desk hours", "Room hours", "Charged", "No-shows")
+    for row in report.rows:
+        table.add_row(_name(row), *_cells(row))
+    table.add_row("In all", *_cells(report.total))
+    return table
+
+
+def _name(row: PersonUsage) -> str:
+    if row.user:
+        return render.person(row.user)
+    return f"{row.name} (guest)" if row.name else "Names deleted"
+
+
+def _cells(usage: Usage) -> list[str]:
+    amounts = {
+        "desk hour": usage.charged_desk_hours,
+        "room hour": usage.charged_room_hours,
+        "desk day": usage.charged_days,
+    }
+    charged = [
+        f"{round(amount, 2)} {unit}{'' if amount == 1 else 's'}" for unit, amount in amounts.items() if amount
+    ]
+    hours = [str(round(amount, 2)) for amount in (usage.desk_hours, usage.room_hours)]
+    return [*hours, ", ".join(charged) or "–", str(usage.no_shows)]
