@@ -20,7 +20,7 @@ from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view, search_key
 from deskraft.node.archive.columns import person_key
 from deskraft.statemachine.accounts.users.rules import is_erased
-from deskraft.statemachine.booking.passes.model import in_units
+from deskraft.statemachine.booking.passes.units import in_units
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import PersonView
 from deskraft.wire.people_report import PeopleReportView, PersonUsageView, UsageView
