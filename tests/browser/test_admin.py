@@ -13,8 +13,10 @@ import pytest
 from playwright.async_api import Locator, Page
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
+from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
+from tests.browser.owners import called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in
 from tests.browser.people import PASSWORD, Person
 
@@ -358,20 +360,25 @@ async def test_public_holidays_and_csv_days_are_added_as_closures(
     await expect(page.locator("main")).to_contain_text("Painting")
 
 
-async def test_past_public_holidays_are_not_offered_as_closures(cluster, open_page):
-    await a_space(await Person.administrator(cluster), "late", "A1")
-    page = await as_admin(open_page, cluster, cold=True)
-    await show(page, "space?id=late&tab=days")
-    await page.clock.set_fixed_time("2024-12-28T12:00:00Z")
-    await page.get_by_role("button", name="Public holidays…").click()
-    await dialog(page).locator("[name=country]").select_option("DE")
-    await dialog(page).locator("[name=year]").select_option("2024")
-    await dialog(page).get_by_role("button", name="Show").click()
-    await expect(dialog(page)).to_contain_text("No public holidays are left in this year")
-    await page.clock.set_fixed_time("2024-12-26T09:00:00Z")
-    await send(page, "Show")
+async def test_past_public_holidays_are_not_offered_as_closures(node, open_page):
+    node.replica.set_clock("2026-12-26T20:58:00+00:00")
+    alice_id = await id_of(node, await node.user())
+    await called(node, await node.admin(), f"/api/v1/admin/users/{alice_id}/promote")
+    page = await own_screen(node, open_page, "admin/space?id=hq&tab=days")
+    await choose_german_holidays(page)
     await expect(dialog(page)).to_contain_text("Second Day of Christmas")
     await expect(dialog(page)).not_to_contain_text("Easter")
+    node.replica.advance(180)
+    await page.reload()
+    await choose_german_holidays(page)
+    await expect(dialog(page)).to_contain_text("No public holidays are left in this year")
+
+
+async def choose_german_holidays(page):
+    await page.get_by_role("button", name="Public holidays…").click()
+    await dialog(page).locator("[name=country]").select_option("DE")
+    await dialog(page).locator("[name=year]").select_option("2026")
+    await dialog(page).get_by_role("button", name="Show").click()
 
 
 @pytest.mark.nightly  # test_every_view.py checks these views in the light theme

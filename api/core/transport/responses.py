@@ -13,6 +13,7 @@ from deskraft.api.core.json_encoding import encode
 from deskraft.api.core.transport.content import Content
 
 INDEX_HEADER = "Deskraft-Index"
+TIME_HEADER = "Deskraft-Time"
 DIGEST_HEADER = "Deskraft-Digest"
 REQUEST_HEADER = "Deskraft-Request"
 _SERVER = "deskraft"  # The `Server` header, which hides aiohttp's name and version.

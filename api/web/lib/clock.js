@@ -7,8 +7,17 @@ const WOKEN_MS = 6_000; // A longer gap between two ticks means that the machine
 const LAG_MS = 500 + Math.random() * 15_000;
 
 const listeners = { tick: new Set(), minute: new Set(), wake: new Set() };
-const minuteOf = (time) => Math.floor((time - LAG_MS) / MINUTE_MS);
+let clusterAheadMs = 0;
+const minuteOf = (time) => Math.floor((time + clusterAheadMs - LAG_MS) / MINUTE_MS);
 let last = Date.now();
+
+/** Return the cluster's time in epoch milliseconds. Screens use it instead of the device's time, which may be wrong. */
+export const clusterNow = () => Date.now() + clusterAheadMs;
+
+/** Set the clock by the time of a response that has just arrived. */
+export function setClusterTime(milliseconds) {
+  clusterAheadMs = milliseconds - Date.now();
+}
 
 /**
  * Call `listener` every second, every minute, or after the machine has slept. Returns a function that unsubscribes.

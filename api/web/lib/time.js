@@ -2,6 +2,7 @@
 // the browser's. API timestamps carry the space's UTC offset, so the local time is read directly from the string. Time
 // zone conversion is needed only for UTC timestamps (events) and for times outside the displayed day.
 
+import { clusterNow } from "./clock.js";
 import { WEEKDAYS } from "./facts.js";
 import { language, locale, translate } from "./i18n.js";
 import { Listeners } from "./listeners.js";
@@ -178,7 +179,7 @@ const offsetText = (minutes) =>
 export const later = (instant, minutes, zone) => localText(Date.parse(instant) + minutes * 60_000, zone);
 
 /** Return today's date in a time zone: "2026-12-01". */
-export const today = (zone) => dateOf(localText(Date.now(), zone));
+export const today = (zone) => dateOf(localText(clusterNow(), zone));
 
 /** Add `days` to an ISO date and return the new ISO date. */
 export const daysAfter = (date, days) => dateOf(new Date(Date.parse(date) + days * DAY_MS).toISOString());

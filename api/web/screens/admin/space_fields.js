@@ -1,6 +1,7 @@
 // The form fields for a new space and the requests that create it, shared by the setup guide and the "New space"
 // dialog.
 
+import { clusterNow } from "../../lib/clock.js";
 import { ValidationError } from "../../lib/components.js";
 import { choice, el, find } from "../../lib/dom.js";
 import { WEEKDAYS } from "../../lib/facts.js";
@@ -102,7 +103,7 @@ export function zoneField(value, note = "") {
   const read = () => (input.value === value ? value : (zoneNamed(input.value) ?? input.value));
   const update = () => {
     const timeZone = zoneNamed(input.value);
-    const time = timeZone && timeName(localText(Date.now(), timeZone));
+    const time = timeZone && timeName(localText(clusterNow(), timeZone));
     // An unchanged value is always valid: the server may support a zone that this browser does not.
     const validationError = time || input.value === value ? "" : t("setup.badZone");
     const hints = [time && t("setup.timeThere", { time }), note];

@@ -5,6 +5,7 @@
 // the response's timestamps, which are in the space's time zone.
 
 import { apiRequest } from "../../lib/api.js";
+import { clusterNow } from "../../lib/clock.js";
 import { STRIP_DAYS, weekdayOf } from "../../lib/date_picker.js";
 import { REFUSALS_BY_TIME, REFUSALS_OF_ANY_SLOT } from "../../lib/facts.js";
 import {
@@ -389,7 +390,7 @@ export async function readSlots(space, date, { until = `${daysAfter(date, 1)}T${
 
 /** Return the first date, starting at `from`, on which the space still has opening hours left. */
 export function firstOpen(space, from = today(space.timezone)) {
-  const now = localText(Date.now(), space.timezone);
+  const now = localText(clusterNow(), space.timezone);
   const dates = Array.from({ length: STRIP_DAYS }, (_, days) => daysAfter(from, days));
   return (
     dates.find((date) => hoursOn(space, date) && `${date}T${hoursOn(space, date).closes}` > now) ?? dates[0]

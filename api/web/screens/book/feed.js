@@ -5,7 +5,7 @@
 // reverts to an older state.
 
 import { onConnection } from "../../lib/api.js";
-import { onClock } from "../../lib/clock.js";
+import { clusterNow, onClock } from "../../lib/clock.js";
 import { setOutdated } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
 import { user } from "../../lib/session.js";
@@ -132,7 +132,7 @@ export class DayFeed {
    */
   reloadAtNextSlot() {
     const { slots, ahead, running } = this.screen.day;
-    const wait = (running < 0 ? (slots[ahead]?.from ?? Infinity) : slots[running].to) - Date.now();
+    const wait = (running < 0 ? (slots[ahead]?.from ?? Infinity) : slots[running].to) - clusterNow();
     clearTimeout(this.timers.slot);
     const jitter = Math.random() * JITTER_MS + SLOT_SPREADS * spread(this.screen.space);
     if (wait < DAY_MS) this.reload(Math.max(wait, 1_000) + jitter, "slot");

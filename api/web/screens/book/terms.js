@@ -1,6 +1,7 @@
 // What the user agrees to by booking: the approval by staff and the cancellation deadline. The page predicts both from
 // the space's policy. The cost is in ../passes/cost.js.
 
+import { clusterNow } from "../../lib/clock.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isApproved } from "../../lib/policies.js";
@@ -20,7 +21,7 @@ function deadlineOf(place) {
 
 function isFinal(place) {
   const deadline = deadlineOf(place);
-  return deadline !== null && Date.parse(deadline) < Date.now();
+  return deadline !== null && Date.parse(deadline) < clusterNow();
 }
 
 /** Explain a booking that starts at once. In the day's last slot, there is no later start to recommend. */

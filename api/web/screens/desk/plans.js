@@ -1,5 +1,6 @@
 // The staff dialogs that list, create, change and cancel a person's series and waitlist entries in a space.
 
+import { clusterNow } from "../../lib/clock.js";
 import { acts, load } from "../../lib/components.js";
 import { confirmDialog, dialog } from "../../lib/dialog.js";
 import { choice, el, fill } from "../../lib/dom.js";
@@ -52,7 +53,7 @@ async function draw(body, plans) {
   for (const { id } of records.items) {
     const { items, rrule } = await api.get(seriesPath(id));
     const ahead = items.filter(
-      (each) => isHere(each) && isLive(each) && Date.parse(each.starts_at) > Date.now(),
+      (each) => isHere(each) && isLive(each) && Date.parse(each.starts_at) > clusterNow(),
     );
     if (ahead.length) series.push(seriesRow(plans, { id, rrule }, ahead));
   }

@@ -1,5 +1,6 @@
 // The part of a seat's page that books the seat for today. It opens on about an hour from now, so one tap takes a free seat.
 
+import { clusterNow } from "../../lib/clock.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -61,7 +62,7 @@ export class SeatOffer {
   hourFromNow() {
     const { running: first, slots } = this.day;
     if (first < 0 || !this.isFree(first, first)) return null;
-    const distance = (at) => Math.abs(slots[at].to - Date.now() - HOUR_MS);
+    const distance = (at) => Math.abs(slots[at].to - clusterNow() - HOUR_MS);
     let last = first;
     while (this.isFree(first, last + 1) && distance(last + 1) < distance(last)) last += 1;
     return { first, last };

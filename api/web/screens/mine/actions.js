@@ -1,5 +1,6 @@
 // Actions on a booking: check in, change desks, decline, cancel it or the rest of its series, and undo that.
 
+import { clusterNow } from "../../lib/clock.js";
 import { ask, confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -54,7 +55,7 @@ export function comingDates(view, booking) {
  * none. A desk series can only be changed from a date onwards, so `earlier` is 0 for desks.
  */
 export function seriesOf(view, booking) {
-  const dates = comingDates(view, booking).filter((date) => Date.parse(date.starts_at) > Date.now());
+  const dates = comingDates(view, booking).filter((date) => Date.parse(date.starts_at) > clusterNow());
   const start = Date.parse(booking.starts_at);
   const later = dates.filter((date) => Date.parse(date.starts_at) > start).length;
   const earlier = roomOf(booking) ? dates.filter((date) => Date.parse(date.starts_at) < start).length : 0;
@@ -75,7 +76,7 @@ export const confirmMeeting = async (booking) =>
 /** Ask before a cancellation that Undo may not reverse: the booking has begun, or its seat is out of service. */
 function confirmCancel(booking) {
   if (roomOf(booking)) return confirmMeeting(booking);
-  const hasBegun = Date.parse(booking.starts_at) <= Date.now();
+  const hasBegun = Date.parse(booking.starts_at) <= clusterNow();
   if (!hasBegun && !booking.seat_unavailable) return true;
   return confirmDialog(translate("terms.cancelSure", { what: placeName(booking) }), {
     danger: true,

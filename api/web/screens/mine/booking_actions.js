@@ -1,5 +1,6 @@
 // A member's actions on a booking, the same wherever it is shown: one button for the action that is due, and a menu.
 
+import { clusterNow } from "../../lib/clock.js";
 import { find } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
@@ -48,7 +49,7 @@ export function bookingActions(booking, { changed, data, label }) {
  * so that a second tap on Check in cannot hit them.
  */
 function mostDueFirst(booking) {
-  if (Date.now() < checkInFrom(booking)) return ["anotherSeat", "decline", "cancel"];
+  if (clusterNow() < checkInFrom(booking)) return ["anotherSeat", "decline", "cancel"];
   return ["anotherSeat", "checkIn", "leaveEarly"];
 }
 
@@ -60,7 +61,7 @@ function offeredActions(view, booking) {
     return work(seriesOf(view, booking));
   };
   const isOwner = !booking.organiser;
-  const isAhead = isOwner && Date.parse(booking.starts_at) > Date.now();
+  const isAhead = isOwner && Date.parse(booking.starts_at) > clusterNow();
   const isRunning = isOwner && !isAhead && (booking.status === "confirmed" || booking.approved_place);
   const isHere = view.data?.checkedIn.has(booking.id);
   const hasSpace = Boolean(spaceOf(booking.space_id));

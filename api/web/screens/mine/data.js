@@ -1,5 +1,6 @@
 // Loads the data for the "My bookings" screen, and caches it for offline use.
 
+import { clusterNow } from "../../lib/clock.js";
 import { CHECK_IN_EARLY_MS } from "../../lib/facts.js";
 import { allPages, noneYet } from "../../lib/pages.js";
 import { api, bookingPath } from "../../lib/requests.js";
@@ -65,14 +66,14 @@ export function keepMine(user, { bookings }) {
   const kept = bookings
     .slice(0, MAX_KEPT)
     .map((each) => ({ ...each, space_name: spaceOf(each.space_id)?.name }));
-  localStorage.setItem(KEPT, JSON.stringify({ user, at: Date.now(), bookings: kept }));
+  localStorage.setItem(KEPT, JSON.stringify({ user, at: clusterNow(), bookings: kept }));
 }
 
 /** Return the user's offline copy as {user, data, at}, without bookings that have ended, or null if there is none. */
 export function keptMine(user) {
   const kept = JSON.parse(localStorage.getItem(KEPT) ?? "null");
   if (kept?.user !== user) return null;
-  const bookings = kept.bookings.filter((each) => Date.parse(each.ends_at) > Date.now());
+  const bookings = kept.bookings.filter((each) => Date.parse(each.ends_at) > clusterNow());
   const unknown = { series: new Map(), checkedIn: new Set(), waiting: [], assignments: [], cut: false };
   return { user, at: kept.at, data: { ...unknown, bookings } };
 }
@@ -83,7 +84,7 @@ export function keptMine(user) {
  */
 async function addCheckIns(data) {
   const open = data.bookings.filter(
-    (each) => !each.organiser && !each.check_in_by && checkInFrom(each) <= Date.now(),
+    (each) => !each.organiser && !each.check_in_by && checkInFrom(each) <= clusterNow(),
   );
   await Promise.all(
     open.map(async ({ id }) => {
@@ -108,7 +109,7 @@ export const checkInFrom = (booking) => Date.parse(booking.starts_at) - CHECK_IN
 export const checkInUntil = (booking) => (booking.check_in_by ? Date.parse(booking.check_in_by) : 0);
 
 export const isCheckInOpen = (booking) =>
-  checkInFrom(booking) <= Date.now() && Date.now() < checkInUntil(booking);
+  checkInFrom(booking) <= clusterNow() && clusterNow() < checkInUntil(booking);
 
 /**
  * Return a key that the dates of one series share. Attendees cannot read the series, so its dates are recognised by

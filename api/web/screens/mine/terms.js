@@ -1,5 +1,6 @@
 // A booking's cost and cancellation deadline, and the question before a booking that cannot be cancelled.
 
+import { clusterNow } from "../../lib/clock.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { translate } from "../../lib/i18n.js";
 import { policyOf } from "../../lib/policies.js";
@@ -8,7 +9,7 @@ import { spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, later, timeName } from "../../lib/time.js";
 import { amountText } from "../passes/parts.js";
 
-const hasPassed = (instant) => Date.parse(instant) < Date.now();
+const hasPassed = (instant) => Date.parse(instant) < clusterNow();
 
 /** Return whether a booking, or the booking that an offer would make, can be cancelled now. */
 export const mayCancel = ({ cancel_by: deadline }) => !deadline || !hasPassed(deadline);
@@ -30,7 +31,7 @@ export const mayMove = (booking, place) => mayCancel(booking) || !policyAt(booki
 /** Return whether the booking `moved` can return to its place `before`, which may be inside the notice period by now. */
 export function mayMoveBack(moved, before) {
   const noticeMs = (policyAt(before)?.notice_minutes ?? 0) * 60_000;
-  const isTooSoon = Date.parse(before.starts_at) < Date.now() + noticeMs && !covers(moved, before);
+  const isTooSoon = Date.parse(before.starts_at) < clusterNow() + noticeMs && !covers(moved, before);
   return !isTooSoon && mayMove(moved, before);
 }
 

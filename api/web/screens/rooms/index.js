@@ -1,7 +1,7 @@
 // The Rooms screen: the rooms that are free at the chosen time, and the day's timeline of all rooms. Events keep both
 // current.
 
-import { onClock } from "../../lib/clock.js";
+import { clusterNow, onClock } from "../../lib/clock.js";
 import { itemList, linkButton, load, pageHead, placeholder } from "../../lib/components.js";
 import { dialog, whenClosed } from "../../lib/dialog.js";
 import { el, fill, setOutdated } from "../../lib/dom.js";
@@ -72,7 +72,7 @@ class RoomsScreen {
       onClock("minute", () => {
         this.timeline.drawNow();
         const { slots = [], running, ahead } = this.day ?? {};
-        if ((slots[running]?.to ?? slots[ahead]?.from) <= Date.now()) this.live.soon();
+        if ((slots[running]?.to ?? slots[ahead]?.from) <= clusterNow()) this.live.soon();
       }),
       follow(["deskraft.booking", "deskraft.seat", "deskraft.space"], (event) => {
         const places = placesOf(event, "");

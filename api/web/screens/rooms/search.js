@@ -1,5 +1,6 @@
 // The search for a room that is free at a given time on the displayed day, with the nearest other times as a fallback.
 
+import { clusterNow } from "../../lib/clock.js";
 import { acts, item, itemList, load, rowButton } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -99,7 +100,7 @@ export class RoomSearch {
     const { hours } = this;
     const query = { space_id: space.id, date, people: this.people.value, explain: Boolean(hours) };
     if (!hours) {
-      const time = `${localText(Date.now(), space.timezone).slice(11, 13)}:00`;
+      const time = `${localText(clusterNow(), space.timezone).slice(11, 13)}:00`;
       return { ...query, time, minutes: Math.ceil(USUAL_MINUTES / space.slot_minutes) * space.slot_minutes };
     }
     return {

@@ -2,6 +2,7 @@
 //
 // The table is an ARIA grid with one tab stop. A click, a tap, a drag or Enter selects free slots of one room.
 
+import { clusterNow } from "../../lib/clock.js";
 import { el, fill, find, findAll } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { fitNames } from "../../lib/names.js";
@@ -120,7 +121,7 @@ export class Timeline {
 
   drawNow() {
     const slots = this.day?.slots ?? [];
-    const share = slots.length ? (Date.now() - slots[0].from) / (slots.at(-1).to - slots[0].from) : -1;
+    const share = slots.length ? (clusterNow() - slots[0].from) / (slots.at(-1).to - slots[0].from) : -1;
     this.nowLine.hidden = share < 0 || share > 1;
     this.nowLine.style.setProperty("--share", String(share));
   }

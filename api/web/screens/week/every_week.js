@@ -1,6 +1,7 @@
 // The week's button that repeats each booked day every week, with that day's hours. Days with the same hours share a
 // series.
 
+import { clusterNow } from "../../lib/clock.js";
 import { errorMessage } from "../../lib/components.js";
 import { weekdayOf } from "../../lib/date_picker.js";
 import { confirmDialog } from "../../lib/dialog.js";
@@ -49,7 +50,7 @@ export function everyWeek(week) {
 /** Return the coming desks, by date, of the days that do not repeat yet. */
 function desksToRepeat({ space, data }) {
   const isPlan = (desk) => {
-    const isAhead = Date.parse(desk.starts_at) > Date.now();
+    const isAhead = Date.parse(desk.starts_at) > clusterNow();
     // A booking for the rest of today does not have the hours that she wants on that weekday.
     const isCutShort =
       dateOf(desk.created_at) === dateOf(desk.starts_at) && clock(desk.created_at) >= data.starts;
@@ -104,7 +105,7 @@ const planText = ({ model, dates }) =>
 
 /** Return the reasons to ask first: the repeats spend passes, or the first of them cannot be cancelled. */
 function warningsOf(desks) {
-  const isFinal = (desk) => desk.cancel_by && Date.parse(desk.cancel_by) + 7 * DAY_MS < Date.now();
+  const isFinal = (desk) => desk.cancel_by && Date.parse(desk.cancel_by) + 7 * DAY_MS < clusterNow();
   const warnings = [];
   if (desks.some((desk) => desk.paid)) warnings.push(translate("week.passEachDay"));
   if (desks.some(isFinal)) warnings.push(translate("week.firstFinal"));

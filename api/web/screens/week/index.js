@@ -3,7 +3,7 @@
 //
 // The week is for a member with a habit, a fixed desk or a team. Anyone else gets only a check-in that is due.
 
-import { onClock } from "../../lib/clock.js";
+import { clusterNow, onClock } from "../../lib/clock.js";
 import { arrange, clear, el, fill, find } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -34,7 +34,7 @@ const TEAM_SPREADS = 6;
 const MINUTE_MS = 60_000;
 
 /** Return a number that changes every minute, as the actions that are due may. */
-const currentMinute = () => Math.floor(Date.now() / MINUTE_MS);
+const currentMinute = () => Math.floor(clusterNow() / MINUTE_MS);
 
 export class Week {
   /** The ids of the bookings made here, which can still be undone. */
@@ -105,7 +105,7 @@ export class Week {
   hasPassed() {
     const [first] = this.data?.days ?? [];
     const times = [first?.time?.starts_at, ...(first?.bookings ?? []).map((booking) => booking.ends_at)];
-    return times.some((time) => Date.parse(time) <= Date.now());
+    return times.some((time) => Date.parse(time) <= clusterNow());
   }
 
   /**
@@ -221,7 +221,7 @@ export class Week {
 
   drawFoot() {
     const { days, timezone } = this.data;
-    const zone = foreignZone(timezone, localText(Date.now(), timezone));
+    const zone = foreignZone(timezone, localText(clusterNow(), timezone));
     const lastDate = days.at(-1)?.date ?? today(timezone);
     const later = el("a", {
       class: "button quiet week-later",
