@@ -110,3 +110,6 @@ class MyWeekView(Struct, frozen=True):
             description="The caller is in a group, or registration is not open. Otherwise others are strangers."
         ),
     ] = False
+    regular_days: Annotated[
+        int, Meta(description="How many of the member's recent days here have their usual hours.")
+    ] = 0

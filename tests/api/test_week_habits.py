@@ -88,3 +88,22 @@ async def test_broken_fixed_desk_is_replaced_while_it_is_out_of_service(
     for ahead, is_broken in ((2, True), (3, False)):
         day = await day_of(office, ahead)
         assert (day["fixed_desk"]["unavailable"], day["offer"]) == (is_broken, None)
+
+
+@pytest.mark.parametrize(("hour", "slots", "hours"), [(9, 9, ("10:00", "18:00")), (8, 2, ("10:00", "12:00"))])
+async def test_second_office_offers_the_hours_of_the_first(office, hour, slots, hours) -> None:
+    annex = {"id": "annex", "name": "Annex", "timezone": "Europe/Moscow", "opens": "10:00", "closes": "24:00"}
+    await office.post(
+        "/api/v1/admin/spaces", {**annex, "slot_minutes": 60, "seats": [{"id": "N1"}]}, status=201
+    )
+    await office.book(3, hour, "A1", token=office.bob, slots=slots)
+    week = await office.get(f"{WEEK}?space_id=annex&date={office.day(2)}", office.bob)
+    time = week["days"][0]["time"]
+    assert (time["starts_at"][11:16], time["ends_at"][11:16]) == hours
+
+
+async def test_fixed_desk_moves_the_week_to_its_space_only_once_it_begins(office) -> None:
+    assignment = {"seat_id": "D1", "user_id": office.alice_id, "from": office.day(60)}
+    await office.post("/api/v1/spaces/berlin/assignments", assignment, status=201)
+    assert (await office.get(WEEK, office.alice))["space_id"] == "hq"
+    assert (await office.get(f"{WEEK}?date={office.day(58)}", office.alice))["space_id"] == "berlin"

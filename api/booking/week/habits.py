@@ -32,12 +32,15 @@ DAY_MINUTES = 24 * 60
 
 @dataclass(frozen=True, slots=True)
 class Habit:
-    """What a member usually books in one space. Without bookings there, `seat_id` is empty and `hours` is None."""
+    """What a member usually books in one space. Without bookings there, `seat_id` is empty and the hours are
+    those of her other spaces. Without any bookings, `hours` is None.
+    """
 
     seat_id: str
     hours: Hours | None
     hours_by_weekday: dict[int, Hours]  # Only the weekdays whose hours repeat; Monday is 0.
     is_regular: bool  # Most of the bookings repeat their day's usual hours.
+    regular_days: int = 0  # The number of dates with their day's usual hours.
 
     def hours_on(self, day: date) -> Hours | None:
         """Return the usual hours of a date's weekday."""
@@ -99,12 +102,15 @@ def _coming_series_dates(state: State, user_id: str, now_cell: int) -> list[Book
 
 def habit_of(state: State, space: Space, desks: list[Booking], is_listed: Callable[[str], bool]) -> Habit:
     """Return the habit that `recent_desks` show in a space. The usual desk is one whose id satisfies `is_listed`."""
-    visits = [_visit(state, space, desk) for desk in desks if desk.space_id == space.id]
+    desks_here = [desk for desk in desks if desk.space_id == space.id]
+    visits = [_visit(state, desk) for desk in desks_here or desks if desk.space_id in state.spaces.by_id]
     if not visits:
         return Habit(seat_id="", hours=None, hours_by_weekday={}, is_regular=False)
     decisions = dict.fromkeys((visit.decision_id, visit.hours) for visit in visits)
     usual_hours = _most_frequent(hours for _, hours in decisions)
     by_weekday = _hours_by_weekday(visits)
+    if not desks_here:
+        return Habit(seat_id="", hours=usual_hours, hours_by_weekday=by_weekday, is_regular=False)
     regular_days = {
         visit.day for visit in visits if visit.hours == by_weekday.get(visit.day.weekday(), usual_hours)
     }
@@ -114,11 +120,12 @@ def habit_of(state: State, space: Space, desks: list[Booking], is_listed: Callab
         hours=usual_hours,
         hours_by_weekday=by_weekday,
         is_regular=len(regular_days) >= MIN_REPEATS and len(regular_days) > len(all_days) / 2,
+        regular_days=len(regular_days),
     )
 
 
-def _visit(state: State, space: Space, desk: Booking) -> _Visit:
-    zone = zone_of(space.timezone)
+def _visit(state: State, desk: Booking) -> _Visit:
+    zone = zone_of(state.spaces.by_id[desk.space_id].timezone)
     start = instant_of_cell(desk.start_cell, zone)
     end = instant_of_cell(desk.end_cell, zone)
     series = state.bookings.series_of(desk)

@@ -53,7 +53,7 @@ class Offers:
     now_ms: int
 
     def default_hours(self, day: date) -> Hours:
-        """Return the hours for a member who has never booked here."""
+        """Return the hours for a member who has never booked."""
         start, count = window_of(self.space, day, self.state.spaces.rules.get(self.space.id))
         opens = instant_of_cell(start, zone_of(self.space.timezone))
         opens_at_night = count > 0 and opens.hour < MORNING_HOUR
@@ -76,7 +76,11 @@ class Offers:
         return starts
 
     def _starts_within(self, day: date, hours: Hours) -> list[int]:
-        """Return the first cells of the day's slots within the hours, or of all its slots if the space is closed during them."""
+        """Return the first cells of the day's slots within the hours.
+
+        If the space is closed during them, a habit keeps its length at the nearer end of the day, and hours that the request
+        names become the whole day.
+        """
         space = self.space
         rules = self.state.spaces.rules.get(self.space.id)
         start, count = window_of(space, day, rules)
@@ -92,7 +96,11 @@ class Offers:
         ]
         if cells and cells[0] < closes:
             return cells
-        return list(range(start, closes, space.slot_cells))
+        whole_day = list(range(start, closes, space.slot_cells))
+        if self.chosen_hours is not None:
+            return whole_day
+        slots = max(1, (end - first) // space.slot_cells)
+        return whole_day[:slots] if first < start else whole_day[-slots:]
 
     def _allowed_slots(self, starts: list[int]) -> int:
         """Return how many of these slots the member's limits allow. If none, return all, so that the refusal names the limit."""

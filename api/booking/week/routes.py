@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from datetime import timedelta
+from datetime import date, timedelta
 
 from aiohttp import web
 
@@ -16,6 +16,7 @@ from deskraft.api.booking.week.days import day_view, invitations
 from deskraft.api.booking.week.habits import DAY_MINUTES, habit_of, hours_between, recent_desks
 from deskraft.api.booking.week.offers import Offers
 from deskraft.api.booking.week.team import (
+    fixed_desks,
     has_colleagues,
     present,
     team_of,
@@ -88,7 +89,7 @@ async def week(context: RequestContext, _: None) -> web.Response:
     desks = await recent_desks(replica, user_id)
     now_ms = replica.now_ms()
     is_own = user_id == reader.id
-    space = _space(state, query.get("space_id"), user_id, desks, now_ms)
+    space = _space(state, query.get("space_id"), user_id, desks, now_ms, query.get("date"))
     hidden = HiddenZones(state, reader.id, (space.id,))
     labels = state.spaces.labels_of(space)
 
@@ -132,6 +133,7 @@ async def week(context: RequestContext, _: None) -> web.Response:
         days=days,
         has_habit=habit.is_regular,
         has_colleagues=has_colleagues(state, reader.id),
+        regular_days=habit.regular_days,
     )
     return json_response(week_view, context.index)
 
@@ -149,15 +151,30 @@ def _clock(minutes: int) -> str:
     return format_clock(minutes)
 
 
-def _space(state: State, space_id: str | None, user_id: str, desks: list[Booking], now_ms: int) -> Space:
-    """Return the named space, or else the space of the user's fixed desk, their most booked space, or the first space."""
+def _space(
+    state: State, space_id: str | None, user_id: str, desks: list[Booking], now_ms: int, first: date | None
+) -> Space:
+    """Return the named space, or else the user's space in the week from the date `first`.
+
+    That is the space of a fixed desk in that week, the most booked space, the space of a later fixed desk, or the first space.
+    """
+
+    def has_fixed_day(key: str) -> bool:
+        today = local_date(state.spaces.by_id[key], now_ms // CELL_MS)
+        days = (max(today, first or today) + timedelta(ahead) for ahead in range(DAYS))
+        return any(desk.space_id == key for day in days for desk in fixed_desks(state, user_id, day))
+
     fixed = [
         desk.space_id
         for desk in state.assignments.of_user(user_id)
         if not state.assignments.is_over(desk, now_ms)
     ]
     booked = [key for key, _ in Counter(desk.space_id for desk in desks).most_common()]
-    candidates = [space_id] if space_id else [*fixed, *booked, *state.spaces.by_id]
+    candidates = (
+        [space_id]
+        if space_id
+        else [*filter(has_fixed_day, dict.fromkeys(fixed)), *booked, *fixed, *state.spaces.by_id]
+    )
     for key in candidates:
         if key in state.spaces.by_id and not is_retired(state, key):
             return state.spaces.by_id[key]
