@@ -252,17 +252,24 @@ def check_limits(
     return None
 
 
-def most_minutes(tables: Tables, context: ApplyContext, user_id: str, want: BookSeat) -> int | None:
-    """Return the maximum length in minutes of a new booking on the date of `want`, or None if it is unlimited.
+def most_minutes(
+    tables: Tables, context: ApplyContext, user_id: str, want: BookSeat, leaving: Booking | None = None
+) -> int | None:
+    """Return the maximum length in minutes of a booking on the date of `want`, or None if it is unlimited.
 
-    The result is the minimum of the policy's longest booking and the user's remaining quotas.
+    The result is the minimum of the policy's longest booking and the user's remaining quotas. `leaving` is the booking that
+    would move there. It may keep the time that already counts against a limit.
     """
     policy = policy_for(tables, user_id, want.space_id, want.seat_id) or NO_POLICY
-    change = Change(tables, context, user_id, user_id, policy, want)
-    left = [
-        max(0, limit - change.cells_in(*period)[0] * CELL_MINUTES) for _, limit, period in change.quotas()
-    ]
-    return min([*left, policy.longest_minutes] if policy.longest_minutes else left, default=None)
+    change = Change(tables, context, user_id, user_id, policy, want, leaving)
+    bounds = []
+    for _, limit, period in change.quotas():
+        other_cells, own_cells = change.cells_in(*period)
+        bounds.append(max(own_cells * CELL_MINUTES, limit - other_cells * CELL_MINUTES))
+    if policy.longest_minutes:
+        held_cells = 0 if leaving is None else leaving.end_cell - leaving.start_cell
+        bounds.append(max(held_cells * CELL_MINUTES, policy.longest_minutes))
+    return min(bounds, default=None)
 
 
 def _too_early_or_late(change: Change) -> LimitViolation | None:

@@ -12,7 +12,7 @@ from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.core.json_encoding import encode, pre_encoded
 from deskraft.api.core.local_time import UnknownZoneError, local_date, window_of
 from deskraft.api.core.problems import ApiError, parameter_error
-from deskraft.api.core.routing.endpoint import DATE, Parameter
+from deskraft.api.core.routing.endpoint import DATE, Parameter, id_parameter
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.content import FOR_EVER, Content
 from deskraft.api.core.transport.pacing import paced
@@ -21,6 +21,8 @@ from deskraft.api.core.views.serializers import is_retired, space_etag, space_vi
 from deskraft.api.spaces.spaces.availability import ALL_SEATS, DayPages, Wanted
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of
+from deskraft.statemachine.booking.bookings.cancellation import booking_for
+from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.policies import closed_zones
 from deskraft.statemachine.limits import MAX_CONDITIONS
 from deskraft.statemachine.record import CELL_MS
@@ -178,8 +180,16 @@ async def get_space(context: RequestContext, _: None) -> web.Response:
     "Get the free and taken slots of a day",
     {200: AvailabilityView},
     access="optional",
-    query=(DATE, WITH_ATTRIBUTES, IN_ZONE, FITTING),
-    problems=("not-found",),
+    query=(
+        DATE,
+        WITH_ATTRIBUTES,
+        IN_ZONE,
+        FITTING,
+        id_parameter(
+            "booking_id", "Give the limits for moving or extending this live booking, apart from passes."
+        ),
+    ),
+    problems=("not-found", "booking-not-found"),
     compressed=True,
 )
 async def availability(context: RequestContext, _: None) -> web.Response:
@@ -190,9 +200,19 @@ async def availability(context: RequestContext, _: None) -> web.Response:
     criteria = wanted_in(context.query, state, space)
     page = services.features[DayPages].page(state, space, context.query["date"], criteria)
     now_ms = services.replica.now_ms()
+    moved = _moved_booking(state, space, reader_id, context.query.get("booking_id"))
     return raw_json_response(
-        page.content(services.response_cache, state, space, reader_id, now_ms), context.index
+        page.content(services.response_cache, state, space, reader_id, now_ms, moved), context.index
     )
+
+
+def _moved_booking(state: State, space: Space, reader_id: str, booking_id: str | None) -> Booking | None:
+    if booking_id is None:
+        return None
+    booking = booking_for(state, reader_id, booking_id) if reader_id else None
+    if booking is None or booking.space_id != space.id or booking.status not in LIVE:
+        raise ApiError("booking-not-found")
+    return booking
 
 
 def listed_spaces(state: State) -> list[Space]:

@@ -18,7 +18,7 @@ from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_m
 from deskraft.api.core.transport.content import Content, ResponseCache
 from deskraft.api.core.views.serializers import seats_shown
 from deskraft.statemachine.booking import decision, personal_limits, policies
-from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
 from deskraft.statemachine.booking.passes.prices import is_required_somewhere
 from deskraft.statemachine.context import ApplyContext
@@ -53,9 +53,9 @@ def limits_json(
 ) -> bytes:
     """Return the JSON fields of `AvailabilityView` from `refusals` onward, each preceded by a comma.
 
-    Return empty bytes if no limit applies to the user, or if `reader_id` is empty (anonymous).
+    Return empty bytes if no limit applies to the user. An empty `reader_id` is anonymous, and gets the field `new_member`.
     """
-    if not reader_id or not (state.spaces.rules or state.accounts.own_limits):
+    if not (state.spaces.rules or state.accounts.own_limits):
         return b""
     policy = policies.policy_for(state, reader_id, space.id) or NO_POLICY
     own_limits = state.accounts.own_limits.get(reader_id)
@@ -66,12 +66,12 @@ def limits_json(
         and not state.spaces.exclusive
         and not pays
         and space.id not in state.spaces.rooms
-    ) or policies.is_administrator(state, reader_id):
+    ) or (reader_id and policies.is_administrator(state, reader_id)):
         return b""
     cache_key = (
         policy,
         own_limits and own_limits.barred,
-        policies.is_staff(state, reader_id, space.id),
+        reader_id and policies.is_staff(state, reader_id, space.id),
         state.version,
     )
     name = (
@@ -84,7 +84,10 @@ def limits_json(
     )
     content = kept.get(name, max(state.changes.of(reader_id), state.changes.of(SPACES)), now_ms)
     if content is None:
-        content = Content(_made(state, space, day, reader_id, policy, now_ms))
+        fields = _made(state, space, day, reader_id, policy, now_ms)
+        if fields and not reader_id:
+            fields = b',"new_member":{%b}' % fields.removeprefix(b",")
+        content = Content(fields)
         until_ms = (now_ms // policies.MINUTE_MS + 1) * policies.MINUTE_MS
         kept.keep(name, content, state.index, from_ms=now_ms, until_ms=until_ms)
     return content.body
@@ -125,14 +128,40 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
         # start, so a day that crosses the horizon is checked slot by slot.
         if now_ms < policies.horizon_ms(policy, start_cell + (count - 1) * space.slot_cells):
             longest = 0
-        refusals = _refusals(context, zone, decide, count, longest)
-        text = b',"%brefusals":%b' % (prefix, encode(refusals)) if any(refusals) else b""
-        return text if minutes is None else text + b',"%bmax_minutes":%d' % (prefix, minutes)
+        return _fields(prefix, _refusals(context, zone, decide, count, longest), minutes)
 
     text = members(b"", first_slot.seat_id, policy, decide)
     if room_id:
         text += members(b"room_", room_id, state.spaces.rules[space.id].room_policy or NO_POLICY, decide_room)
     return text + b',"no_pass_seats":' + encode(unpaid) if unpaid else text
+
+
+def move_limits_json(
+    state: State, space: Space, day: date, reader_id: str, booking: Booking, now_ms: int
+) -> bytes:
+    """Return the fields of `limits_json` for moving or extending a booking. They are its owner's limits, without passes."""
+    start_cell, count = window_of(space, day, state.spaces.rules.get(space.id))
+    if not count or policies.is_administrator(state, reader_id):
+        return b""
+    context = ApplyContext(0, now_ms)
+
+    def place(first: int, slots: int) -> BookSeat:
+        want = trial_place(state, space, start_cell + first * space.slot_cells, slots)
+        return replace(want, seat_id=booking.seat_id)
+
+    def decide(first: int, slots: int) -> decision.Violation | None:
+        want = place(first, slots)
+        return personal_limits.check_limits(state, context, reader_id, booking.user_id, want, booking, ())
+
+    minutes = personal_limits.most_minutes(state, context, booking.user_id, place(0, 1), booking)
+    refusals = _refusals(context, zone_of(space.timezone), decide, count, longest=1)
+    prefix = b"room_" if state.spaces.is_room(space.id, booking.seat_id) else b""
+    return _fields(prefix, refusals, minutes)
+
+
+def _fields(prefix: bytes, refusals: list[SlotRefusalView | None], minutes: int | None) -> bytes:
+    text = b',"%brefusals":%b' % (prefix, encode(refusals)) if any(refusals) else b""
+    return text if minutes is None else text + b',"%bmax_minutes":%d' % (prefix, minutes)
 
 
 def _refusals(
