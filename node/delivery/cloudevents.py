@@ -142,6 +142,9 @@ class PublicEvent(Struct, frozen=True):
     public: Seen | None = None
     desks: tuple[str, ...] = ()
     group_id: str = ""  # Members of this group also see the event in full.
+    for_all_staff: bool = (
+        False  # Staff of any space also see the event in full, except through an access token.
+    )
 
 
 def to_public_event(event: Event) -> PublicEvent:
@@ -156,11 +159,14 @@ def seen_by(
     administrator: bool = False,
     staff_of: tuple[str, ...] = (),
     group_ids: tuple[str, ...] = (),
+    by_token: bool = False,
 ) -> PublicEvent | Seen | None:
     """Return the part of the event that this reader may see, or None. An empty `user_id` means an anonymous reader."""
     if administrator or (user_id and user_id in public_event.users) or public_event.group_id in group_ids:
         return public_event
     if staff_of and public_event.desks and all(space_id in staff_of for space_id in public_event.desks):
+        return public_event
+    if staff_of and public_event.for_all_staff and not by_token:
         return public_event
     return public_event.public
 
@@ -520,7 +526,15 @@ def _passes_changed(event: PassesChanged) -> PublicEvent:
     }
     subject = f"groups/{event.group_id}" if event.group_id else f"users/{event.user_id}"
     users = _owners(event.user_id) if event.user_id else ()
-    return PublicEvent("deskraft.passes.changed", subject, event.at_ms, data, users, group_id=event.group_id)
+    return PublicEvent(
+        "deskraft.passes.changed",
+        subject,
+        event.at_ms,
+        data,
+        users,
+        group_id=event.group_id,
+        for_all_staff=True,
+    )
 
 
 def _group_removed(event: GroupRemoved) -> PublicEvent:

@@ -276,3 +276,14 @@ async def test_bookings_erased_together_are_not_mixed_up(node: Node) -> None:
         await node.client.delete("/api/v1/me", json={"password": PASSWORD}, headers=headers)
     ).status == 204
     assert [(await (await node.get(f"{BOOKINGS}/{each}", clerk)).json())["id"] for each in ids] == ids
+
+
+async def test_staff_receive_grants_of_passes_but_members_and_staff_tokens_do_not(node: Node) -> None:
+    clerk, bob = await a_clerk(node), await node.user("bob")
+    terms = {"name": "door", "scopes": ["bookings:read"], "expires_in_days": 1}
+    token = (await (await node.post("/api/v1/me/tokens", terms, clerk)).json())["token"]
+    grant = {"user_id": await id_of(node, await node.user()), "unit": "day", "amount": 1}
+    await node.post("/api/v1/admin/passes", grant, await node.admin())
+    for reader, count in ((clerk, 1), (bob, 0), (token, 0)):
+        feed = await (await node.get("/api/v1/events?type=deskraft.passes&limit=100", reader)).json()
+        assert len(feed["items"]) == count

@@ -28,6 +28,7 @@ class EventFilter(Struct, frozen=True):
     types: tuple[str, ...] = ()
     # The subscriber's groups. A stream looks them up again for each group event.
     group_ids: tuple[str, ...] = ()
+    by_token: bool = False
 
     def wants(self, public_event: PublicEvent, kind: str) -> bool:
         """Return whether the event matches the space and type filters. `kind` is the event type as this subscriber sees it."""
@@ -58,6 +59,7 @@ class EncodedEvent:
             administrator=view.administrator,
             staff_of=view.staff_of,
             group_ids=view.group_ids,
+            by_token=view.by_token,
         )
         if seen is None or not view.wants(public_event, seen.type):
             return b""

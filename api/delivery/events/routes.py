@@ -134,7 +134,9 @@ def _view(context: RequestContext, state: State, identity: Identity | None) -> E
     for space_id in spaces:
         if space_id not in state.spaces.by_id:
             raise ApiError("unknown-space")
-    return EventFilter(user_id, administrator, staffed_space_ids, spaces, query.get("type", ()))
+    by_token = identity is not None and bool(identity.scopes)
+    types = query.get("type", ())
+    return EventFilter(user_id, administrator, staffed_space_ids, spaces, types, by_token=by_token)
 
 
 def _rights(state: State, user: User, identity: Identity) -> tuple[bool, tuple[str, ...]]:

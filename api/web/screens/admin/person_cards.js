@@ -2,8 +2,9 @@
 // that redraws the page.
 
 import { card, linkButton } from "../../lib/components.js";
-import { choice, el } from "../../lib/dom.js";
+import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { LiveData } from "../../lib/live.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -94,7 +95,24 @@ export async function fixedDesksCard(person, redraw) {
   return listCard("desks", words("title"), rows, t("person.noDesk"), next);
 }
 
-export async function passesCard(person, redraw) {
+/** Build the passes card, which follows grants and bookings. `show(person)` loads it, and `stop()` ends the updates. */
+export function livePasses() {
+  const node = el("div");
+  let person = null;
+  const live = new LiveData(node, {
+    read: async () => person && passesCard(person, live.load),
+    // Other people's bookings change nothing here, and must not take the focus from the card's buttons.
+    draw: (next) => next?.isEqualNode(node.firstChild) || fill(node, next),
+  });
+  live.follow(["deskraft.passes", "deskraft.booking"]);
+  const show = (shown) => {
+    person = shown;
+    return live.load();
+  };
+  return { node, show, stop: live.stop };
+}
+
+async function passesCard(person, redraw) {
   const holders = [`user_id=${person.id}`, ...person.groups.map(({ id }) => `group_id=${id}`)];
   const balances = (await Promise.all(holders.map((holder) => items(`admin/passes?${holder}`)))).flat();
   const rows = balances.map((balance) => {
