@@ -1,6 +1,18 @@
-"""Examples of path parameters for the OpenAPI document. Examples of request bodies are declared on their routes."""
+"""The OpenAPI document's examples of path parameters, and the dates of all its examples.
+
+Examples of request bodies are declared on their routes, with dates from `FIRST_DAY` on. A node moves these dates when it
+serves the document, so that the examples can be sent as they are.
+"""
 
 from __future__ import annotations
+
+import re
+from datetime import date, timedelta
+
+FIRST_DAY = date(2026, 12, 1)
+LEAD = timedelta(days=16)  # The demo's sample bookings take the seats of the next two weeks.
+_DATE = re.compile(rb'"(20\d\d-\d\d-\d\d)')
+_YEAR = re.compile(rb'"year":\d{4}')
 
 EXAMPLE_ID = "01a2053b-b66b-7810-b4ce-cd20e2e8eddc"
 
@@ -13,7 +25,7 @@ PATHS: dict[str, tuple[str, str]] = {
     "device_id": ("The id of a push subscription.", "1f0c5e9a7b3d2c4e6f801234"),
     "factor_id": ("The id of a second factor.", "6f1c0e9a7b3d2c4e6f8012345a6b7c8d"),
     "group_id": ("The id of a group.", "founders"),
-    "id": ("The id of a member, as in cluster.yml.", "n4"),
+    "id": ("The id of a node, as in cluster.yml.", "n4"),
     "index": ("A log index.", "42"),
     "key": ("The key of a kiosk.", "NgOBUy2AbRAPos"),
     "kiosk_id": ("The id of a kiosk.", EXAMPLE_ID),
@@ -37,3 +49,19 @@ PATHS: dict[str, tuple[str, str]] = {
     "webhook_id": ("The id of a webhook.", EXAMPLE_ID),
 }
 """The description and an example of each path parameter."""
+
+
+def first_example_day(today: date) -> date:
+    """Return the date to which `FIRST_DAY` moves. It has the same weekday, which examples of weekly rules rely on."""
+    earliest = today + LEAD
+    return earliest + timedelta(days=(FIRST_DAY - earliest).days % 7)
+
+
+def with_dates_from(document: bytes, first_day: date) -> bytes:
+    """Move the dates in the JSON document so that `FIRST_DAY` becomes `first_day`. A `year` becomes the year after it."""
+
+    def moved(match: re.Match[bytes]) -> bytes:
+        day = date.fromisoformat(match[1].decode()) + (first_day - FIRST_DAY)
+        return f'"{day}'.encode()
+
+    return _YEAR.sub(b'"year":%d' % (first_day.year + 1), _DATE.sub(moved, document))
