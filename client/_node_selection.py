@@ -10,7 +10,8 @@ after `ROUNDS_TO_MOVE` consecutive rounds of measurements.
 
 **Discovery.** Configured servers are never dropped. A discovered address may be unreachable or, in another network, belong to
 an unrelated host. Such an address is tried last, and gets no token until it has reported the expected member id
-(`Transport.visit`).
+(`Transport.visit`). An address that is *remembered* from an earlier run must also report the cluster's name, and until then
+not even its member list is believed.
 """
 
 from __future__ import annotations
@@ -84,13 +85,14 @@ def _checked(url: str) -> str:
 
 
 class _Server:
-    __slots__ = ("aside_until", "failures", "given", "member", "met", "samples_ms", "url")
+    __slots__ = ("aside_until", "cluster", "failures", "given", "member", "met", "samples_ms", "url")
 
     def __init__(self, url: str, *, given: bool) -> None:
         self.url = url
         self.given = given
         self.met = given
         self.member = ""  # The member id expected at this URL, as reported by the cluster.
+        self.cluster = ""  # The cluster name expected at this URL, if the server is remembered.
         self.failures = 0
         self.aside_until = 0.0
         self.samples_ms: deque[float] = deque(maxlen=SAMPLES_KEPT)
@@ -240,6 +242,18 @@ class NodeSelection:
         if self._preferred not in self._servers:
             self._preferred = urls[0]
 
+    def remember(self, cluster: str, members: Mapping[str, str]) -> None:
+        """Add the URLs, by member id, that an earlier run found in the cluster named `cluster`."""
+        for member, address in members.items():
+            url = self.member_url(address)
+            if url not in self._servers:
+                self._servers[url] = self._kept_or_new(url, member)
+                self._servers[url].cluster = cluster
+
+    def is_remembered(self, url: str) -> bool:
+        """Return whether the server was added by `remember`."""
+        return url in self._servers and bool(self._servers[url].cluster)
+
     def _kept_or_new(self, url: str, member: str) -> _Server:
         server = self._servers.get(url) or _Server(url, given=url in self._given)
         if not server.given and server.member != member:
@@ -263,10 +277,12 @@ class NodeSelection:
         """Return the discovered servers that have not confirmed their member id. No token is sent to them."""
         return [url for url, server in self._servers.items() if not server.met]
 
-    def meet(self, url: str, member: str) -> bool:
-        """Record the member id that a server reports; return whether it is the expected one."""
+    def meet(self, url: str, member: str, cluster: str = "") -> bool:
+        """Record the member id and cluster name that a server reports; return whether they are the expected ones."""
         server = self._servers.get(url)
         if server is None or (not server.met and server.member != member):
+            return False
+        if server.cluster and server.cluster != cluster:
             return False
         server.met = True
         return True

@@ -25,6 +25,7 @@ from deskraft.client.models import (
     Sightings,
     Snapshot,
     Upgrade,
+    Verdict,
 )
 
 FIRST_BYTES_SECONDS = 3.0  # The timeout for an event stream's first bytes, which a node sends immediately.
@@ -223,6 +224,10 @@ class Membership(BaseClient):
                 raise
             answer = await self._decided(Call("GET", path), signed=True)
         return decoded(answer, Sightings)
+
+    async def verdict(self, server: str) -> Verdict:
+        """Return one server's verdict on the cluster. Raises NoNodeAnswers, or Refused if the node is older than 0.8.0."""
+        return decoded(await self._get_restricted(server, "/api/v1/cluster/verdict"), Verdict)
 
     async def diagnosis(self, server: str) -> Diagnosis:
         """Return a server's diagnostic report about its machine. For administrators, and for clients on the node's machine.

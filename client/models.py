@@ -105,6 +105,7 @@ Reloaded = cluster.ReloadView
 Receipt = cluster.ReceiptView
 Sighting = cluster.SightingView
 Sightings = cluster.SightingsView
+Verdict = cluster.VerdictView
 Diagnosis = cluster.DiagnosisView
 BackupSchedule = cluster.BackupScheduleView
 Settings = cluster.SettingsView

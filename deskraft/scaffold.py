@@ -14,15 +14,14 @@ from string import Template
 
 from deskraft.certs import hosts_of
 from deskraft.client.cli import context, terminal
+from deskraft.client.cli.commands.cluster.addresses import API_PORT, RAFT_PORT, split_host
 from deskraft.client.cli.commands.cluster.joining import FolderError
 from deskraft.client.private_files import write_private
 from deskraft.member_folder import HOW_TO_START, MemberFolder, list_addresses
 from deskraft.node.config import placeholder
 from deskraft.node.config.authority import DEFAULT_DAYS, Authority, AuthorityError
 from deskraft.node.config.cluster_file import Config, ConfigError, joined, load_config
-
-RAFT_PORT, API_PORT = 7001, 8001
-_HOST_WITH_PORTS = re.compile(r"(\[.+\]|[^:]+):([0-9]{1,9})(?::([0-9]{1,9}))?")
+from deskraft.operating_system import shell_word
 
 _TEMPLATE = Template("""\
 # The same file goes to every host. Relative paths count from its folder. All keys: docs/reference/configuration.md.
@@ -109,13 +108,26 @@ def write_folders(path: Path, config: Config) -> str:
     except (FolderError, OSError) as error:
         return (
             f"No folders were written for the hosts ({error}). Each host needs {path.name}, environment, secret, "
-            "ca.pem, and its own certificate and key."
+            f"ca.pem, and its own certificate and key.\n{_first_status(path, config)}"
         )
     return (
         f"Wrote {', '.join(str(parent / node_id) for node_id in config.nodes)}, which hold secrets. "
         f"If you edit {path.name}, copy it into each of them.\n{HOW_TO_START}\n"
-        "The first start needs the variable in the file environment, which the systemd unit reads.\n"
+        "The first start needs the variable in the file environment. The systemd unit reads it; "
+        "in a shell, run first: export $(cat environment)\n"
+        f"{_first_status(path, config)}\n"
         "Then open the page and log in as admin: a guide sets up your office."
+    )
+
+
+def _first_status(path: Path, config: Config) -> str:
+    """Return the shell lines that point the command line at the new cluster."""
+    servers = ",".join(f"https://{address.api}" for address in config.nodes.values())
+    return (
+        "When the nodes run, check them from here:\n"
+        f"  export {context.SERVER_ENV}={shell_word(servers)}\n"
+        f"  export SSL_CERT_FILE={shell_word(path.parent.resolve() / 'certs' / 'ca.pem')}\n"
+        "  deskraft cluster status"
     )
 
 
@@ -145,15 +157,6 @@ def _with_registration(text: str, registration: str, domains: Sequence[str]) -> 
     if domains:
         lines += f"{header[1]}registration_domains: {json.dumps(list(domains))}\n"
     return text[: header.end()] + lines + text[header.end() :]
-
-
-def split_host(text: str) -> tuple[str, str | None, str | None]:
-    """Split `HOST[:API_PORT[:RAFT_PORT]]`. Exit with status 2 if it has another form."""
-    match = _HOST_WITH_PORTS.fullmatch(text)
-    if match is None and text.count(":") == 1:
-        context.fail(f"--host {text}: HOST, HOST:API_PORT or HOST:API_PORT:RAFT_PORT expected")
-    host, api_port, raft_port = match.groups() if match else (text, None, None)
-    return host.strip("[]"), api_port, raft_port
 
 
 def _node_lines(hosts: Sequence[str]) -> Iterator[str]:

@@ -101,6 +101,7 @@ class Statistics(Struct, frozen=True):
     archive_blocks_snapshots: bool = False
     archive_fetched_segments: int = 0
     archive_damaged: tuple[int, ...] = ()  # The numbers of the damaged archive segments.
+    time_ahead_seconds: float = 0.0  # How far log time is ahead of the median of the clocks.
 
 
 class Replica(Protocol):

@@ -52,6 +52,7 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
     view = DiagnosisView(
         node_id=services.node_id,
         clock_ahead_seconds=round(statistics.clock_skew_seconds, 3),
+        time_ahead_seconds=statistics.time_ahead_seconds,
         open_files=open_files,
         max_open_files=max_open_files,
         memory_bytes=memory,

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+import msgspec
 from aiohttp import web
 from msgspec.structs import replace
 
@@ -34,7 +35,9 @@ from deskraft.wire.cluster import (
     ReadyView,
     SightingsView,
     SightingView,
+    VerdictView,
 )
+from deskraft.wire.verdict import verdict_of
 
 REQUIRE_HEADER = "Deskraft-Require"
 ALLOW_HEADER = "Deskraft-Allow"
@@ -53,6 +56,22 @@ async def cluster(context: RequestContext, _: None) -> web.Response:
         status, members=[replace(member, url=url_of(context, member)) for member in status.members]
     )
     return json_response(status if _may_see_all(context) else _public(status), status.applied_index)
+
+
+@ROUTES.get(
+    "/api/v1/cluster/verdict", "Get this node's verdict on the cluster", {200: VerdictView}, access="node"
+)
+async def verdict(context: RequestContext, _: None) -> web.Response:
+    """The verdict rests on the cluster's time and on the fields that `GET /api/v1/cluster` shows to the same caller.
+
+    Only the leader knows the other nodes' lag. `deskraft cluster status` applies the same rules to the views of all nodes.
+    """
+    replica = context.services.replica
+    status = replica.status()
+    if not _may_see_all(context):
+        status = msgspec.convert(_public(status), ClusterStatus, from_attributes=True)
+    view = verdict_of([status], replica.statistics().time_ahead_seconds, asked_all=False)
+    return json_response(view, status.applied_index)
 
 
 def _may_see_all(context: RequestContext) -> bool:

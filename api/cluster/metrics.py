@@ -24,6 +24,7 @@ from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.state import State
 from deskraft.wire.cluster import ClusterStatus
+from deskraft.wire.verdict import TIME_AHEAD_REMEDY, verdict_of
 
 MEDIA_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -55,7 +56,15 @@ def render(
         "deskraft_event_streams_cut_total", "counter", "Streams of slow readers cut off.", streams.cut_off
     )
     lines += _cluster_lines(status)
+    verdict = verdict_of([status], statistics.time_ahead_seconds, asked_all=False)
     for name, kind, text, value in (
+        (
+            "cluster_healthy",
+            "gauge",
+            "Whether the node's verdict is healthy.",
+            int(verdict.state == "healthy"),
+        ),
+        ("cluster_may_fail", "gauge", "Further voters that may fail, in the node's view.", verdict.may_fail),
         ("journal_bytes", "gauge", "Size of the journal.", statistics.journal_bytes),
         ("journal_syncs_total", "counter", "Syncs of the journal to disk.", statistics.journal_syncs),
         (
@@ -100,6 +109,12 @@ def render(
             int(not statistics.may_grow),
         ),
         ("clock_skew_seconds", "gauge", "Node's clock minus the median.", statistics.clock_skew_seconds),
+        (
+            "cluster_clock_ahead_seconds",
+            "gauge",
+            f"How far the cluster's time is ahead of the nodes' clocks. {TIME_AHEAD_REMEDY}.",
+            statistics.time_ahead_seconds,
+        ),
     ):
         lines += value_lines(f"deskraft_{name}", kind, text, value)
     name = "deskraft_certificate_ends_timestamp_seconds"

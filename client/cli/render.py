@@ -27,6 +27,7 @@ from deskraft.client.models import (
     Who,
 )
 from deskraft.wire.accounts import ProfileView
+from deskraft.wire.verdict import conflicts
 
 DIGEST_CHARACTERS = 8
 ID_CHARACTERS = 36  # The length of a UUID in text form (RFC 9562).
@@ -167,12 +168,11 @@ def nodes_table(views: Sequence[NodeView]) -> Table:
         table.add_column(
             column, no_wrap=True, justify="right" if column in ("Term", "Commit", "Applied") else "left"
         )
-    names = {member.api: member.id for view in views if view.answer for member in view.answer.members}
+    members = [member for status in statuses(views) for member in status.members]
     for view in views:
-        host = view.server.partition("://")[2]
         address = view.server.removeprefix("http://")  # Omit the scheme so that the table fits in 80 columns.
         if view.answer is None:
-            table.add_row(names.get(host, "?"), address, Text("✗ no answer", style="red"))
+            table.add_row(node_at(view.server, members) or "?", address, Text("✗ no answer", style="red"))
             continue
         status = view.answer
         role = Text("★ leader", style="bold green") if status.role == "leader" else Text(f"  {status.role}")
@@ -190,31 +190,32 @@ def nodes_table(views: Sequence[NodeView]) -> Table:
     return table
 
 
+def node_at(server: str, members: Iterable[Member]) -> str | None:
+    """Return the id of the node that has the address of the URL `server`, or None."""
+    address = server.partition("://")[2]
+    return next(
+        (member.id for member in members if address in (member.api, member.url.partition("://")[2])), None
+    )
+
+
 def failures(views: Sequence[NodeView]) -> list[str]:
     """Return an error line for each node that did not respond."""
     return [f"{view.server}: {view.error}" for view in views if view.answer is None]
 
 
-def conflicts(views: Sequence[NodeView]) -> list[str]:
-    """Return the contradictions between nodes: two leaders in one term, or different digests at one index."""
-    messages = []
-    leaders: dict[int, str] = {}
-    digests: dict[int, tuple[str, str]] = {}
-    for status in (view.answer for view in views if view.answer is not None):
-        if status.role == "leader" and leaders.setdefault(status.term, status.node_id) != status.node_id:
-            messages.append(f"two leaders in term {status.term}: {leaders[status.term]} and {status.node_id}")
-        node_id, digest = digests.setdefault(status.applied_index, (status.node_id, status.digest))
-        if digest != status.digest:
-            messages.append(f"digests differ at index {status.applied_index}: {node_id} and {status.node_id}")
-    return messages
+def statuses(views: Sequence[NodeView]) -> list[Cluster]:
+    """Return the statuses of the nodes that responded."""
+    return [view.answer for view in views if view.answer is not None]
 
 
 def warnings(views: Sequence[NodeView]) -> list[str]:
     """Return the contradictions between nodes, and a warning if the nodes run different releases."""
-    messages = conflicts(views)
-    statuses = [view.answer for view in views if view.answer is not None]
+    messages = conflicts(statuses(views))
     releases = {
-        member.program for status in statuses for member in status.members if member.id == status.node_id
+        member.program
+        for status in statuses(views)
+        for member in status.members
+        if member.id == status.node_id
     } - {""}
     if len(releases) > 1:
         messages.append(f"members run different releases ({', '.join(sorted(releases))}): finish the upgrade")
@@ -247,18 +248,18 @@ def versions(seen: Cluster) -> list[str]:
     return messages
 
 
-def members_table(members: Iterable[Member], leader_id: str | None) -> Table:
+def members_table(members: Iterable[Member], leader_id: str | None, lags: Mapping[str, int | None]) -> Table:
     """Build a table of the members as reported by one node.
 
     The disk is shown as "open" if the member has no recorded disk yet; the first disk that connects is then recorded.
     """
     table = Table(box=None, pad_edge=False, header_style="bold")
-    for column in ("Member", "Raft", "API", "Role", "Votes", "Disk", "Reachable", "Match"):
+    for column in ("Node", "Raft", "API", "Role", "Votes", "Disk", "Reachable", "Lag"):
         table.add_column(column, no_wrap=True)
     for member in members:
         role = "★ leader" if member.id == leader_id else f"  {member.role or '?'}"
         reachable = Text("yes", style="green") if member.reachable else Text("no", style="red")
-        match = "" if member.match_index is None else str(member.match_index)
+        lag = "?" if lags.get(member.id) is None else str(lags[member.id])
         votes = {True: "yes", False: "no", None: "?"}[member.voter]
         if member.incarnation is None:
             disk = Text("?")
@@ -270,5 +271,5 @@ def members_table(members: Iterable[Member], leader_id: str | None) -> Table:
             disk.append(" low", style="red")
         if member.disk_free_mib is not None:
             disk.append(f" {member.disk_free_mib / 1024:.1f} GiB free")
-        table.add_row(member.id, member.raft, member.api, role, votes, disk, reachable, match)
+        table.add_row(member.id, member.raft, member.api, role, votes, disk, reachable, lag)
     return table

@@ -15,15 +15,37 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer: in a cluster of three one more failure stops everything"
+          summary: "{{ $labels.instance }} does not answer"
           runbook: "runbook.md#a-node-died"
       - alert: DeskraftMemberUnreachable
         expr: min by (job, member) (deskraft_peer_reachable) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A member cannot reach {{ $labels.member }}"
+          summary: "A node cannot reach {{ $labels.member }}"
           runbook: "runbook.md#a-node-died"
+      # These two alerts take the leader's verdict, because a node that is cut off sees the others as down.
+      - alert: DeskraftNoSpareNode
+        expr: max by (job) (deskraft_cluster_may_fail and deskraft_leader == 1) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "One more failure stops {{ $labels.job }}: start the nodes that are down, or add nodes"
+          runbook: "runbook.md#no-node-may-fail"
+      - alert: DeskraftDegraded
+        expr: max by (job) (deskraft_cluster_healthy and deskraft_leader == 1) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} is degraded; deskraft cluster status says why"
+          runbook: "monitoring.md#the-verdict"
+      - alert: DeskraftTimeAhead
+        expr: max by (job) (deskraft_cluster_clock_ahead_seconds) >= 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The time of {{ $labels.job }} is {{ $value | humanizeDuration }} ahead of the clocks, so earlier slots count as past: wait that long, or restore a backup from before the jump"
+          runbook: "runbook.md#a-clock-is-wrong"
       - alert: DeskraftNoRoom
         expr: max by (job) (deskraft_no_room) == 1
         labels: {severity: critical}

@@ -8,6 +8,11 @@ tests:
       - {series: 'up{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_leader{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_leader{job="deskraft", instance="n2"}', values: "0x400"}
+      - {series: 'deskraft_cluster_may_fail{job="deskraft", instance="n1"}', values: "1x400"}
+      - {series: 'deskraft_cluster_may_fail{job="deskraft", instance="n2"}', values: "0x400"}
+      - {series: 'deskraft_cluster_healthy{job="deskraft", instance="n1"}', values: "1x400"}
+      - {series: 'deskraft_cluster_healthy{job="deskraft", instance="n2"}', values: "0x400"}
+      - {series: 'deskraft_cluster_clock_ahead_seconds{job="deskraft", instance="n1"}', values: "0.01x400"}
       - {series: 'deskraft_peer_reachable{job="deskraft", instance="n1", member="n2"}', values: "1x400"}
       - {series: 'deskraft_clock_skew_seconds{job="deskraft", instance="n1"}', values: "-0.2x400"}
       - {series: 'deskraft_journal_syncs_total{job="deskraft", instance="n1"}', values: "0+100x400"}
@@ -40,6 +45,10 @@ tests:
       - {series: 'up{job="deskraft", instance="n1"}', values: "0x400"}
       - {series: 'deskraft_peer_reachable{job="deskraft", instance="n1", member="n3"}', values: "0x400"}
       - {series: 'deskraft_no_room{job="deskraft", instance="n1"}', values: "1x400"}
+      - {series: 'deskraft_leader{job="deskraft", instance="n1"}', values: "1x400"}
+      - {series: 'deskraft_cluster_may_fail{job="deskraft", instance="n1"}', values: "0x400"}
+      - {series: 'deskraft_cluster_healthy{job="deskraft", instance="n1"}', values: "0x400"}
+      - {series: 'deskraft_cluster_clock_ahead_seconds{job="deskraft", instance="n1"}', values: "2592000x400"}
       - {series: 'deskraft_disk_low{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_archive_damaged_segments{job="deskraft", instance="n1"}', values: "1x400"}
       - {series: 'deskraft_archive_blocks_snapshots{job="deskraft", instance="n1"}', values: "1x400"}
@@ -79,3 +88,6 @@ tests:
           - {labels: '{alertname="DeskraftRequestsFail"}', value: 1}
           - {labels: '{alertname="DeskraftSinkTroubled"}', value: 1}
           - {labels: '{alertname="DeskraftSinkMissedEvents"}', value: 1}
+          - {labels: '{alertname="DeskraftNoSpareNode"}', value: 1}
+          - {labels: '{alertname="DeskraftDegraded"}', value: 1}
+          - {labels: '{alertname="DeskraftTimeAhead"}', value: 1}

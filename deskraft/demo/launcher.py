@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import fcntl
+import http.client
 import json
 import os
 import secrets
@@ -30,6 +31,7 @@ from itertools import count as count_from
 from pathlib import Path
 from typing import IO, Any
 
+import msgspec
 import yaml
 
 from deskraft.client.errors import DeskraftError
@@ -40,6 +42,8 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.data_directory import needs_migration
 from deskraft.operating_system import shell_word, signal_at_parent_death
+from deskraft.wire.cluster import VerdictView
+from deskraft.wire.verdict import time_ahead_text
 
 # A test checks that this file equals the repository's cluster.yml.
 SAMPLE = Path(__file__).parents[1] / "cluster.yml"
@@ -47,6 +51,7 @@ SAMPLE = Path(__file__).parents[1] / "cluster.yml"
 READY_SECONDS = 60.0
 STOP_SECONDS = 20.0
 POLL_SECONDS = 0.2
+TIME_CHECK_SECONDS = 5.0
 TAIL_LINES = 15
 MAX_LOG_BYTES = 16 * 1024 * 1024  # A larger log is renamed to <id>.log.1 at the next start.
 PASSWORD_RANDOM_BYTES = 12
@@ -409,9 +414,41 @@ def stop(children: list[Child], signals: Signals) -> bool:
     return graceful
 
 
-def watch(children: list[Child], signals: Signals) -> None:
-    """Report nodes that die, until a stop signal arrives. Raise `LaunchError` if no node is left."""
+class TimeWatch:
+    """Reports that the cluster's time is ahead. The demo's nodes share one clock, so no majority outvotes its jump."""
+
+    def __init__(self, urls: Sequence[str]) -> None:
+        self._urls = urls
+        self._check_at = 0.0
+        self._was_ahead = False
+
+    def check(self) -> None:
+        """Ask the nodes if that is due, and report a gap once."""
+        if time.monotonic() < self._check_at:
+            return
+        gap_seconds = max(map(_time_ahead_seconds, self._urls), default=0)
+        self._check_at = time.monotonic() + TIME_CHECK_SECONDS
+        if gap_seconds and not self._was_ahead:
+            log_progress(f"this computer's clock has gone back: {time_ahead_text(gap_seconds)}")
+            log_progress(
+                "if the clock is right now, wait that long, or start over with --fresh, which removes the demo's data"
+            )
+        self._was_ahead = bool(gap_seconds)
+
+
+def _time_ahead_seconds(url: str) -> int:
+    try:
+        with _direct.open(f"{url}/api/v1/cluster/verdict", timeout=1) as response:
+            return msgspec.json.decode(response.read(), type=VerdictView).time_ahead_seconds
+    except (OSError, http.client.HTTPException, msgspec.DecodeError):
+        return 0  # The user may have killed this node.
+
+
+def watch(children: list[Child], signals: Signals, urls: Sequence[str] = ()) -> None:
+    """Report nodes that die and a time that is ahead, until a stop signal arrives. Raise `LaunchError` if no node is left."""
+    time_watch = TimeWatch(urls)
     while not signals.count:
+        time_watch.check()
         for child in children:
             if child.process.poll() is not None and not child.reported:
                 child.reported = True
@@ -536,7 +573,7 @@ def launch(
             announce(config, children, made_password, first_time=not record.ready_once)
             record.ready_once = True
             record.write()
-            watch(children, signals)
+            watch(children, signals, list(server_urls(config).values()))
         log_progress("stopping")
     except LaunchError:
         if made_password is not None and not record.ready_once:

@@ -16,6 +16,7 @@ import click
 from msgspec import structs
 
 from deskraft.client.cli import context
+from deskraft.client.cli.commands.cluster.addresses import split_host
 from deskraft.client.cli.commands.cluster.joining import FolderError
 from deskraft.member_folder import HOW_TO_START, MemberFolder, list_addresses
 from deskraft.node.backup.recovery import moved_members
@@ -25,7 +26,6 @@ from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
 from deskraft.node.storage import delivered_data
 from deskraft.operating_system import sync_directory_of
-from deskraft.scaffold import split_host
 from deskraft.statemachine.state import State
 
 # The audit record that precedes every removal. The record of its completion may be missing.

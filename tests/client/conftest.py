@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import Iterator
+from contextlib import contextmanager
 
 import pytest
 
-from tests.client.fake import FakeNode, fake_node
+from tests.client.fake import FakeNode, cluster, fake_node, ok
 from tests.skipped_waits import skipped_waits
 
 __all__ = ["skipped_waits"]
@@ -16,6 +17,24 @@ __all__ = ["skipped_waits"]
 
 @pytest.fixture
 def node() -> Iterator[FakeNode]:
+    """Yield a fake node that is the only one of its cluster."""
+    with node_in_thread() as fake:
+        yield fake
+
+
+@pytest.fixture
+def trio(node: FakeNode) -> Iterator[list[FakeNode]]:
+    """Yield a healthy cluster of three fake nodes. The first is `node`, and leads."""
+    with node_in_thread() as second, node_in_thread() as third:
+        fakes = [node, second, third]
+        apis = [fake.url.removeprefix("http://") for fake in fakes]
+        for number, fake in enumerate(fakes, start=1):
+            fake.on("GET /api/v1/cluster", ok(cluster(f"n{number}", apis)))
+        yield fakes
+
+
+@contextmanager
+def node_in_thread() -> Iterator[FakeNode]:
     """Yield a fake node whose event loop runs in a separate thread.
 
     `asyncio.run` cancels leftover tasks at shutdown, because a client may connect just as the node stops.
@@ -34,6 +53,8 @@ def node() -> Iterator[FakeNode]:
     thread.start()
     assert ready.wait(10)
     fake, loop, stop = started[0]
-    yield fake
-    loop.call_soon_threadsafe(stop.set)
-    thread.join()
+    try:
+        yield fake
+    finally:
+        loop.call_soon_threadsafe(stop.set)
+        thread.join()

@@ -176,7 +176,7 @@ async def test_token_is_not_sent_to_unverified_discovered_address(nodes: list[Fa
                 await asyncio.sleep(0.01)
         with pytest.raises(NoNodeAnswers) as caught:
             await client.me()
-    assert "n9, not the expected member" in caught.value.reasons[nodes[2].url]
+    assert "n9 of the cluster demo, not the expected node" in caught.value.reasons[nodes[2].url]
     for stranger in nodes[1:]:
         assert {(seen.method, seen.path) for seen in stranger.seen} == {("GET", "/api/v1/cluster")}
         assert not any("authorization" in seen.headers for seen in stranger.seen)

@@ -214,7 +214,7 @@ def test_cluster_status_queries_every_node(shell: Shell, node: FakeNode) -> None
     assert lines[3].startswith(f"{dead}: no connection")
     body = json.loads(shell("cluster", "status", "--json").stdout)
     assert [view["error"] is None for view in body["nodes"]] == [True, False]
-    assert (list(body), body["warnings"]) == (["nodes", "warnings"], [])
+    assert (body["state"], body["may_fail"], body["warnings"]) == ("degraded", 0, [])
     assert "n1" in shell("cluster", "members").stdout
 
 

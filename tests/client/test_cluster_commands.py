@@ -47,9 +47,40 @@ def test_adding_member_prints_command_that_starts_new_node(deskraft: Shell, node
     assert asked.body == {"id": "n4", "raft": "h4:7001", "api": "h4:8001"}
     assert asked.headers["authorization"] == "Bearer access-one"
     node.on(f"POST {MEMBERS}", SO_ALREADY)
-    assert deskraft("cluster", *ADD).stdout.startswith("n4 is a member already.\n")
+    assert deskraft("cluster", *ADD).stdout.startswith("n4 is in the cluster already.\n")
     body = json.loads(deskraft("cluster", *ADD, "--json").stdout)
     assert body == {"configuration_index": 57, "changed": False}
+
+
+@pytest.mark.parametrize(
+    ("options", "raft", "api"),
+    [
+        ("--host h4", "h4:7001", "h4:8001"),
+        ("--host h4:80:70", "h4:70", "h4:80"),
+        ("--host fd00::4", "[fd00::4]:7001", "[fd00::4]:8001"),
+        ("--host [fd00::4]:80", "[fd00::4]:7001", "[fd00::4]:80"),
+        ("--host 127.0.0.1:8004", "127.0.0.1:7002", "127.0.0.1:8004"),
+        ("--raft inner --api outer", "inner:7001", "outer:8001"),
+        ("--host outer --raft inner:70", "inner:70", "outer:8001"),
+    ],
+)
+def test_add_completes_bare_hosts_with_default_ports(deskraft, node, options, raft, api):
+    node.on(f"POST {MEMBERS}", DONE)
+    assert deskraft("cluster", "add", "n4", *options.split()).exit_code == 0
+    assert node.asked(f"POST {MEMBERS}")[0].body == {"id": "n4", "raft": raft, "api": api}
+
+
+def test_repeated_add_keeps_the_raft_port(deskraft, node):
+    node.on(f"POST {MEMBERS}", SO_ALREADY)
+    deskraft("cluster", "add", "n1", "--host", "127.0.0.1")
+    assert node.asked(f"POST {MEMBERS}")[0].body["raft"] == "127.0.0.1:7001"
+
+
+def test_remove_says_what_remains_before_it_asks(deskraft, trio, monkeypatch):
+    monkeypatch.setattr(operating, "_on_a_terminal", lambda: True)
+    remains, question, *_ = deskraft("cluster", "remove", "n3", typed="n\n").stderr.splitlines()
+    assert remains.startswith("Without n3, 2 voters remain: n1, n2; none may fail. Add nodes")
+    assert question.startswith("Remove n3?")
 
 
 def test_promote_waits_until_learner_has_caught_up(deskraft: Shell, node: FakeNode) -> None:
@@ -62,7 +93,7 @@ def test_promote_waits_until_learner_has_caught_up(deskraft: Shell, node: FakeNo
     node.on(f"POST {MEMBERS}/n4/promote", behind)
     result = deskraft("cluster", "promote", "n4", "--wait", "0.05")
     assert result.exit_code == 1
-    assert result.stderr.splitlines()[-2] == "Refused: not-caught-up. n4 is 700 entries behind"
+    assert result.stderr.splitlines()[-2] == "Refused: n4 is 700 entries behind"
     assert "cluster status --watch" in result.stderr.splitlines()[-1]
     node.on(f"POST {MEMBERS}/n4/promote", SO_ALREADY)
     assert deskraft("cluster", "promote", "n4").stdout == "n4 votes already.\n"
@@ -232,13 +263,18 @@ def test_reload_applies_to_all_members_or_one(deskraft: Shell, node: FakeNode) -
 
 
 def test_members_shows_voter_status_and_incarnation(deskraft: Shell, node: FakeNode) -> None:
-    result = cluster("n1", ["h:1", "h:2"], configuration_index=57, founding="f0")
+    result = cluster(
+        "n1",
+        [url.removeprefix("http://") for url in (node.url, free_url())],
+        configuration_index=57,
+        founding="f0",
+    )
     result["members"][0] |= {"incarnation": "0123456789", "voter": True}
     result["members"][1] |= {"role": "learner", "voter": False, "incarnation": ""}
     node.on("GET /api/v1/cluster", ok(result))
     lines = deskraft("cluster", "members").stdout.splitlines()
-    assert lines[1].split()[-4:-1] == ["leader", "yes", "01234567"]
-    assert lines[2].split()[-4:-1] == ["learner", "no", "open"]
+    assert lines[1].split()[-5:-2] == ["leader", "yes", "01234567"]
+    assert lines[2].split()[-5:-2] == ["learner", "no", "open"]
     assert lines[3] == "as n1 sees them in term 3 (entry 57)"
 
 
@@ -270,7 +306,7 @@ def test_cluster_commands_report_rejected_requests_and_unreachable_server(
     assert result.exit_code == 1
     assert json.loads(result.stdout)["type"] == "urn:deskraft:problem:address-taken"
     result = deskraft("cluster", *ADD)
-    assert result.stderr.splitlines()[0] == "Refused: address-taken. h4:8001 belongs to n2"
+    assert result.stderr.splitlines()[0] == "Refused: h4:8001 belongs to n2"
     result = deskraft("cluster", *ADD, "--server", free_url())
     assert (result.exit_code, "not logged in" in result.stderr) == (1, True)
     result = deskraft("cluster", "members", "--server", free_url())

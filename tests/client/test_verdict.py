@@ -9,6 +9,7 @@ import pytest
 
 from deskraft.client.cli.commands.cluster.verdict import verdict
 from deskraft.client.cli.render import NodeView
+from deskraft.client.doctor import Examined, Node, findings
 from deskraft.client.models import Cluster
 from tests.client.fake import cluster
 
@@ -52,7 +53,9 @@ CASES = [
     (views(3), "Healthy: 3 of 3 nodes; one may fail"),
     (views(5), "Healthy: 5 of 5 nodes; two may fail"),
     (views(4), "Healthy: 4 of 4 nodes; one may fail"),
-    (views(1), "Healthy: 1 of 1 node; none may fail"),
+    (views(1), "Degraded: 1 of 1 node; none may fail"),
+    (views(2), "Degraded: 2 of 2 nodes; none may fail"),
+    (views(3, learners="n3"), "Degraded: 3 of 3 nodes (1 learner); no voter may fail"),
     (views(3, down="n3"), "Degraded: 2 of 3 nodes; none may fail; n3 is down"),
     (views(5, down="n5"), "Degraded: 4 of 5 nodes; one may fail; n5 is down"),
     (views(5, down="n4 n5", admin=True), "Degraded: 3 of 5 nodes; none may fail; n4 is down; n5 is down"),
@@ -102,6 +105,15 @@ CASES = [
 @pytest.mark.parametrize(("responses", "line"), CASES, ids=[line for _, line in CASES])
 def test_verdict_describes_cluster(responses: list[NodeView], line: str) -> None:
     assert str(verdict(responses)) == line
+    assert verdict(responses).state == line.partition(":")[0].lower()
+    may_fail = {"one may fail": 1, "two may fail": 2}
+    assert verdict(responses).may_fail == sum(may_fail.get(fact, 0) for fact in line.split("; "))
+
+
+@pytest.mark.parametrize(("responses", "line"), CASES, ids=[line for _, line in CASES])
+def test_doctor_has_findings_unless_verdict_is_healthy(responses, line):
+    nodes = {view.server: Node(view.server, view.answer, None, view.error or "") for view in responses}
+    assert bool(findings(Examined(nodes))) != line.startswith("Healthy")
 
 
 @pytest.mark.parametrize(

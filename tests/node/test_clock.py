@@ -55,6 +55,14 @@ def test_implausible_clock_jump_blocks_writes_until_corrected(wrong: tuple[str, 
     assert leader.alarm == ""
 
 
+def test_gap_to_log_time_is_measured_only_against_a_majority_of_clocks():
+    clock = ClusterClock("n1", ["n1", "n2", "n3"], lambda: 0.0, lambda: EPOCH_MS)
+    assert clock.behind_ms(EPOCH_MS + DAY_MS) == 0
+    clock.note("n2", EPOCH_MS)
+    assert clock.behind_ms(EPOCH_MS + DAY_MS) == DAY_MS
+    assert clock.behind_ms(EPOCH_MS - DAY_MS) == 0
+
+
 def test_cluster_resumes_after_long_shutdown() -> None:
     """Members cannot measure their downtime, so a clock jump below `MAX_LEAP_DAYS` is accepted."""
     table = Table()

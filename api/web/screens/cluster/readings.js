@@ -1,4 +1,4 @@
-// Pure functions that derive the cluster's status from its members' responses.
+// Functions that derive the cluster's status from its members' responses.
 //
 // A member's report about itself takes precedence over another member's report about it, and a higher term over a lower
 // one. Unknown values are null: a lag that only the leader could report, a rate before the second reading, a latency
@@ -28,6 +28,21 @@ export function load(before, now, seconds) {
   return {
     perSecond: count / seconds,
     milliseconds: count === 0 ? null : quantile(before, now, count, 0.95),
+  };
+}
+
+/** Return a function that takes each poll's `/metrics` texts by node id, and returns the nodes' loads since the last poll. */
+export function loadMeter() {
+  const previous = new Map();
+  return (metrics) => {
+    const loads = {};
+    for (const [id, text] of Object.entries(metrics)) {
+      const now = text === null ? null : { ...counters(text), at: performance.now() };
+      const before = previous.get(id);
+      loads[id] = now && before ? load(before, now, (now.at - before.at) / 1000) : null;
+      previous.set(id, now);
+    }
+    return loads;
   };
 }
 
@@ -64,12 +79,6 @@ export function picture(answers) {
   const leaderId = leader && leader.term === term ? leader.node_id : believed;
   const commit = Math.max(...statuses.map((each) => each.commit_index));
   const members = newest.members.map((seat) => member(seat, answers, statuses, leader, leaderId, commit));
-  const voters = members.filter((each) => each.voter);
-  const majority = Math.floor(voters.length / 2) + 1;
-  // How many more voters can fail before the quorum is lost.
-  const spare = voters.filter((each) => each.heard).length - majority;
-  const health =
-    leaderId === null || spare < 0 ? "down" : members.some((each) => !each.heard) ? "worn" : "well";
   return {
     version: newest.version,
     configuration: members.map((each) => `${each.id} ${each.api}`).join(),
@@ -77,10 +86,16 @@ export function picture(answers) {
     term,
     commit,
     members,
-    majority,
-    spare,
-    health,
   };
+}
+
+/**
+ * Choose among the nodes' verdicts, keyed by node id: the leader's, or else that of a node which follows it. Return null
+ * if no such node has sent one.
+ */
+export function bestVerdict(verdicts, answers, leaderId) {
+  const followers = Object.keys(answers).filter((id) => answers[id].leader_id === leaderId);
+  return [leaderId, ...followers].map((id) => verdicts[id]).find(Boolean) ?? null;
 }
 
 function member(seat, answers, statuses, leader, leaderId, commit) {

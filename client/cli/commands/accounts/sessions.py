@@ -27,6 +27,9 @@ def login(login: str | None, sso: bool, provider: str) -> None:
     you can read it, and works on every node. If you have a second factor, the command also asks for a code, or takes it from
     DESKRAFT_CODE.
 
+    The cluster's nodes are stored too. If the servers in DESKRAFT_SERVER fail, later commands use those nodes, and say so.
+    With --server they do not.
+
     \b
     Examples:
       deskraft login ada
@@ -38,10 +41,13 @@ def login(login: str | None, sso: bool, provider: str) -> None:
     secret = "" if sso else context.password(confirm=False)
 
     async def work(client: Client) -> str:
-        await client.cluster()  # Discover the members first, so that the session is stored for every node.
+        cluster = await client.cluster()
         if login is None:
-            return (await client.login_sso(open_browser, provider)).login
-        return (await client.login(login.strip(), secret)).login
+            session = await client.login_sso(open_browser, provider)
+        else:
+            session = await client.login(login.strip(), secret)
+        context.keep_nodes_of_log_in(client, cluster)
+        return session.login
 
     name = context.run(work)
     message = f"Logged in as {name}. See the free seats with: deskraft seats{context.server_option()}"

@@ -25,7 +25,10 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 LOG_BYTES = 4 << 20  # How much of the end of each log file goes into a support bundle.
-CHECKED = "addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones, registration, mail, holidays"
+CHECKED = (
+    "spare nodes, addresses, clocks, secrets, versions, certificates, disks, speed, files, memory, backups, time zones, "
+    "registration, mail, holidays"
+)
 # Configuration files and logs may contain secrets.
 _SECRETS = re.compile(
     r"(?P<before>\b(?:Bearer|Basic) +|//[^/\s:@]+:|(?:password|passwd|secret|token|cookie)(?!_env|_file)\w*[\"']? *[=:] *[\"']?)[^\s\"'@&,;}]+"
@@ -39,8 +42,9 @@ _SECRETS = re.compile(
 def doctor() -> None:
     """Diagnose current and imminent problems, and suggest fixes.
 
-    The command compares the nodes' clocks, addresses, secrets, versions, certificates, disks, open files, memory and time
-    zones, checks backups, registration, undelivered emails and public holidays, and tests event streams through public_url.
+    The command checks that the cluster survives a failure. It compares the nodes' clocks, addresses, secrets, versions,
+    certificates, disks, open files, memory and time zones, checks backups, registration, undelivered emails and public
+    holidays, and tests event streams through public_url.
     It changes nothing. It needs an administrator, except on a node's own machine. The exit status is 1 if there are
     findings, otherwise 0.
 

@@ -1,0 +1,98 @@
+// The texts of the cluster screen: the verdict, the facts beside it, and the recent events.
+
+import { el, fill, icon } from "../../lib/dom.js";
+import { language, translate } from "../../lib/i18n.js";
+import { localText, timeName, zoneHere, zoneName } from "../../lib/time.js";
+
+const SHOWN_SIGHTINGS = 12;
+const LOOKS = { healthy: "well", degraded: "worn", uncertain: "worn", unknown: "worn" };
+const UNIT_SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
+
+/** Show the name of a verdict's state in `box`, with a text that explains it. */
+export function drawHealth(box, state, text) {
+  const title = translate(`cluster.state.${state}`);
+  if (box.textContent === title + text) return; // Screen readers would announce an unchanged message again.
+  box.dataset.health = LOOKS[state] ?? "down";
+  fill(
+    box,
+    el("p", {}, icon(state === "healthy" ? "check" : "warning"), el("strong", { text: title })),
+    el("p", { class: "quiet", text }),
+  );
+}
+
+/** Explain a node's verdict: the problems first, and then how many nodes may fail. */
+export function verdictText(verdict) {
+  const kinds = new Set(verdict.problems.map((problem) => problem.kind));
+  const sentences = [...kinds].map((kind) => {
+    const ids = verdict.problems.filter((problem) => problem.kind === kind).map((problem) => problem.node_id);
+    return translate(`cluster.problem.${kind}`, { who: ids.join(", ") });
+  });
+  if (verdict.time_ahead_seconds)
+    sentences.push(translate("cluster.timeAhead", { gap: durationName(verdict.time_ahead_seconds) }));
+  return [...sentences, toleranceText(verdict)].join(" ");
+}
+
+function toleranceText(verdict) {
+  if (verdict.state === "uncertain") return translate("cluster.uncertainHint");
+  if (verdict.voters_up < verdict.majority) return translate("cluster.downHint", { count: verdict.majority });
+  if (verdict.state === "unavailable") return translate("cluster.electing");
+  if (verdict.may_fail) return translate("cluster.wellHint", { count: verdict.may_fail });
+  return translate(verdict.problems.length ? "cluster.edgeHint" : "cluster.noSpareHint");
+}
+
+function durationName(seconds) {
+  const [unit, length] = Object.entries(UNIT_SECONDS).find(([, size]) => seconds >= 2 * size) ?? [
+    "second",
+    1,
+  ];
+  const format = new Intl.NumberFormat(language(), { style: "unit", unit, unitDisplay: "long" });
+  return format.format(Math.round(seconds / length));
+}
+
+/** Fill the list `facts`. `agreed` says whether the digests match at the log index `at`. */
+export function drawFacts(facts, now, agreed, at) {
+  const leader = now.leaderId ?? translate("cluster.nobody");
+  const hint = agreed ? translate(`cluster.${agreed}Hint`, { index: at }) : translate("cluster.unknownHint");
+  const details = [
+    ["cluster.leaderTitle", leader],
+    ["cluster.version", now.version],
+    ["cluster.page", document.documentElement.dataset.program || translate("cluster.unknown")],
+    ["cluster.term", now.term],
+    ["cluster.commit", now.commit],
+    ["cluster.digests", translate(`cluster.${agreed ?? "unknown"}`), hint, agreed],
+  ];
+  fill(
+    facts,
+    details.map(([title, value, more, how]) =>
+      el(
+        "div",
+        {},
+        el("dt", { text: translate(title) }),
+        el(
+          "dd",
+          { class: "numbers", data: how ? { copies: how } : {} },
+          String(value),
+          more && el("small", { class: "quiet", text: more }),
+        ),
+      ),
+    ),
+  );
+}
+
+/** Fill `box` with the events that one node has observed. */
+export function drawSightings(box, { node_id: id, items }) {
+  const zone = zoneHere();
+  const hint = translate("cluster.seenHint", { id, zone: zoneName(zone, localText(Date.now(), zone)) });
+  const rows = items.slice(0, SHOWN_SIGHTINGS).map((sighting) => sightingRow(sighting, zone));
+  fill(box, el("p", { class: "quiet", text: hint }), el("ol", { class: "sightings plain" }, ...rows));
+}
+
+function sightingRow({ at, kind, member_id: id, term }, zone) {
+  const time = timeName(localText(Date.parse(at), zone).slice(11, 19));
+  return el(
+    "li",
+    { data: { kind } },
+    el("time", { class: "numbers quiet", datetime: at, text: time }),
+    el("span", { text: translate(`cluster.saw.${kind}`, { id, term }) }),
+  );
+}

@@ -1,0 +1,168 @@
+"""`deskraft cluster status` and `deskraft cluster members`."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+from collections.abc import Callable
+from typing import TYPE_CHECKING, NamedTuple
+
+import click
+import msgspec
+from rich.console import Group
+from rich.live import Live
+from rich.text import Text
+
+from deskraft.client.cli import context, render, terminal
+from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_time_ahead, strays, verdict
+from deskraft.client.doctor import spare_advice
+from deskraft.client.errors import NoNodeAnswers
+from deskraft.client.models import Cluster, Verdict
+from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, time_ahead_text
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+
+_STYLES = {"healthy": "bold green", "degraded": "bold yellow", "uncertain": "bold yellow"}
+
+
+class Report(NamedTuple):
+    """The nodes' responses, and the verdict that follows from them."""
+
+    views: list[render.NodeView]
+    verdict: Verdict
+
+    def as_json(self) -> dict[str, object]:
+        """Return the document that `--json` prints."""
+        warnings = render.warnings(self.views)
+        if gap_seconds := self.verdict.time_ahead_seconds:
+            warnings.append(f"{time_ahead_text(gap_seconds)}. {TIME_AHEAD_REMEDY}")
+        return {"nodes": self.views, "warnings": warnings, **msgspec.structs.asdict(self.verdict)}
+
+    def picture(self) -> Group:
+        """Return the verdict, the table of nodes and the notes below it."""
+        outsiders = strays(self.views)
+        nodes = [view for view in self.views if view not in outsiders]
+        notes = [Text(failure, style="dim") for failure in render.failures(nodes)]
+        notes += [Text(f"WARNING: {warning}", style="bold red") for warning in render.warnings(nodes)]
+        if statuses := render.statuses(nodes):
+            survey = Survey(statuses)
+            notes = [*map(Text, render.versions(survey.newest)), *notes]
+            if self.verdict.state != "healthy":
+                notes.append(Text(self._next_step(survey)))
+        if outsiders:
+            urls = ", ".join(view.server for view in outsiders)
+            notes.append(Text(f"No node is at {urls}: update {context.SERVER_ENV} or --server.", style="dim"))
+        headline = Text(self.verdict.summary, style=_STYLES.get(self.verdict.state, "bold red"))
+        return Group(headline, render.nodes_table(nodes), *notes)
+
+    def _next_step(self, survey: Survey) -> str:
+        if self.verdict.time_ahead_seconds:
+            return TIME_AHEAD_REMEDY
+        if self.verdict.state == "degraded" and not self.verdict.problems:
+            return spare_advice(survey)
+        return f"What to do: deskraft cluster doctor{context.server_option()}"
+
+
+@click.command()
+@click.option("--check", is_flag=True, help="Exit with 1 unless the cluster is healthy.")
+@click.option("--watch", is_flag=True, help="Refresh until Ctrl-C.")
+@click.option(
+    "--interval",
+    type=click.FloatRange(0.1, 3600),
+    default=1.0,
+    show_default=True,
+    help="With --watch: seconds between refreshes.",
+)
+@context.everywhere
+def status(check: bool, watch: bool, interval: float) -> None:
+    """Show the cluster's health and each node's state.
+
+    The first line is the verdict: Healthy, Degraded (a node has a problem, no node may fail, or the cluster's time is ahead),
+    Unavailable (no majority or no leader) or Inconsistent (nodes contradict each other). It also says how many more nodes may
+    fail. Only administrators see whether a node that is down votes; for other users the verdict assumes that it does, or is
+    Uncertain.
+
+    --json has the verdict as state and may_fail. If no node answers, the state is unknown and the exit status 3. Otherwise
+    the exit status is 0, except with --check.
+
+    The table has each node's role, term, indexes and digest. The leader is marked ★.
+
+    \b
+    Examples:
+      deskraft cluster status
+      deskraft cluster status --watch
+      deskraft cluster status --check --json --server http://127.0.0.1:8001
+    """
+    if check and watch:
+        raise click.UsageError("--check cannot be combined with --watch, which never ends")
+    if watch:
+        with contextlib.suppress(KeyboardInterrupt):  # Ctrl-C is the normal way to end --watch.
+            _watch(interval)
+        return
+    report = context.run(_report, json_if_silent=msgspec.structs.asdict(verdict([])))
+    context.show(report.as_json(), report.picture)
+    if check and report.verdict.state != "healthy":
+        sys.exit(context.EXIT_REFUSED)
+
+
+async def _report(client: Client) -> Report:
+    views = await ask_all(client)
+    return Report(views, verdict(views, await ask_time_ahead(client, views)))
+
+
+def _watch(interval: float) -> None:
+    if context.wants_json():
+        _repeat(interval, lambda report: context.print_json(report.as_json()))
+        return
+    with Live(console=terminal.console(), auto_refresh=False) as live:
+        _repeat(interval, lambda report: live.update(report.picture(), refresh=True))
+
+
+def _repeat(interval: float, show: Callable[[Report], None]) -> None:
+    async def work(client: Client) -> None:
+        while True:
+            try:
+                show(await _report(client))
+            except NoNodeAnswers as error:
+                views = [render.NodeView(server, None, reason) for server, reason in error.reasons.items()]
+                show(Report(views, verdict(views)))
+            await asyncio.sleep(interval)
+
+    context.run(work)
+
+
+@click.command()
+@context.everywhere
+def members() -> None:
+    """List the nodes, with their addresses and lag.
+
+    The list is the view of the first node that answers. The lag counts the committed entries that a node has not stored or
+    not applied, according to the leader and to the node itself. It is ? if neither can say.
+
+    \b
+    Example:
+      deskraft cluster members --json
+    """
+
+    async def work(client: Client) -> tuple[Cluster, Survey]:
+        return await client.cluster(), Survey(render.statuses(await ask_all(client)))
+
+    view, survey = context.run(work)
+    lags = {member.id: survey.lag(member) for member in survey.members}
+    record = {
+        "leader_id": view.leader_id,
+        "configuration_index": view.configuration_index,
+        "founding": view.founding,
+        "members": [msgspec.structs.asdict(member) | {"lag": lags.get(member.id)} for member in view.members],
+    }
+    entry = f" (entry {view.configuration_index})" if view.founding else ""
+    context.show(
+        record,
+        render.members_table(view.members, view.leader_id, lags),
+        f"as {view.node_id} sees them in term {view.term}{entry}",
+        hint=""
+        if view.founding
+        else "Administrators also see who votes, and the disks: deskraft login admin",
+    )

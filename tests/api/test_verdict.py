@@ -1,0 +1,43 @@
+"""A node's verdict, as the cluster screen, the doctor and the alerts read it."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec.structs import replace
+
+
+async def verdict(node, token=None):
+    return await (await node.get("/api/v1/cluster/verdict", token)).json()
+
+
+async def metrics(node):
+    return (await (await node.get("/metrics")).text()).splitlines()
+
+
+@pytest.mark.parametrize(
+    ("size", "state", "may_fail"), [(3, "healthy", 1), (2, "degraded", 0), (1, "degraded", 0)]
+)
+async def test_verdict_and_metrics_agree(node, monkeypatch, size, state, may_fail):
+    status = node.replica.status()
+    monkeypatch.setattr(node.replica, "status", lambda: replace(status, members=status.members[:size]))
+    body = await verdict(node)
+    assert (body["state"], body["may_fail"]) == (state, may_fail)
+    lines = {f"deskraft_cluster_may_fail {may_fail}", f"deskraft_cluster_healthy {int(state == 'healthy')}"}
+    assert lines <= set(await metrics(node))
+
+
+async def test_verdict_shows_low_disk_only_to_administrators(node, monkeypatch):
+    status = node.replica.status()
+    status.members[1] = replace(status.members[1], disk_low=True)
+    monkeypatch.setattr(node.replica, "status", lambda: status)
+    assert (await verdict(node))["problems"] == []
+    assert (await verdict(node, await node.admin()))["problems"] == [{"node_id": "n2", "kind": "disk-low"}]
+
+
+async def test_time_ahead_is_in_verdict_diagnosis_and_metrics(node, monkeypatch):
+    statistics = replace(node.replica.statistics(), time_ahead_seconds=7200)
+    monkeypatch.setattr(node.replica, "statistics", lambda: statistics)
+    body = await verdict(node)
+    assert (body["state"], body["time_ahead_seconds"]) == ("degraded", 7200)
+    assert (await (await node.get("/api/v1/cluster/diagnosis")).json())["time_ahead_seconds"] == 7200
+    assert "deskraft_cluster_clock_ahead_seconds 7200" in await metrics(node)

@@ -1,0 +1,75 @@
+"""What `deskraft cluster status` and `members` tell people and scripts."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from deskraft.demo import launcher
+from tests.client.fake import cluster, free_url, ok, problem
+from tests.client.test_cli import shell
+
+__all__ = ["shell"]
+
+
+def test_check_fails_without_a_spare_node_and_plain_status_does_not(shell):
+    result = shell("cluster", "status", "--check", "--json")
+    assert (result.exit_code, json.loads(result.stdout)["state"]) == (1, "degraded")
+    result = shell("cluster", "status")
+    assert (result.exit_code, "deskraft cluster add" in result.stdout) == (0, True)
+    assert shell("cluster", "status", "--check", "--watch").exit_code == 2
+
+
+def test_state_is_unknown_if_no_node_answers(shell):
+    result = shell("cluster", "status", "--check", "--json", DESKRAFT_SERVER=free_url())
+    assert (result.exit_code, json.loads(result.stdout)["state"]) == (3, "unknown")
+
+
+def test_removed_node_has_no_row_under_healthy(shell, trio):
+    removed = free_url()
+    result = shell("cluster", "status", "--check", DESKRAFT_SERVER=f"{removed},{trio[0].url}")
+    assert result.exit_code == 0
+    assert "no answer" not in result.stdout
+    assert f"No node is at {removed}" in result.stdout
+
+
+def test_status_names_the_gap_in_time_and_the_remedy(shell, trio):
+    ahead = {"state": "degraded", "may_fail": 1, "summary": "", "time_ahead_seconds": 30 * 86_400}
+    trio[1].on("GET /api/v1/cluster/verdict", ok(ahead))
+    for options in ([], ["--json"]):
+        result = shell("cluster", "status", "--check", *options, COLUMNS="200")
+        assert result.exit_code == 1
+        assert "30 days ahead" in result.stdout
+        assert "restore a backup" in result.stdout
+
+
+def test_demo_reports_the_gap_in_time_once(node, capsys, monkeypatch):
+    monkeypatch.setattr(launcher, "TIME_CHECK_SECONDS", 0.0)
+    healthy = {"state": "healthy", "may_fail": 1, "summary": ""}
+    node.on("GET /api/v1/cluster/verdict", ok(healthy), ok(healthy | {"time_ahead_seconds": 7200}))
+    watch = launcher.TimeWatch([free_url(), node.url])
+    for _ in range(3):
+        watch.check()
+    gap, remedy = capsys.readouterr().out.splitlines()
+    assert "2 hours ahead" in gap
+    assert "--fresh" in remedy
+
+
+def test_members_shows_lag_when_a_follower_answers(shell, trio):
+    status = cluster("n1", [fake.url.removeprefix("http://") for fake in trio])
+    for member, match_index in zip(status["members"], (9, 9, 4), strict=True):
+        member["match_index"] = match_index
+    trio[0].on("GET /api/v1/cluster", ok(status))
+    command = ("cluster", "members", "--server", trio[1].url)
+    assert [line.split()[-1] for line in shell(*command).stdout.splitlines()[:4]] == ["Lag", "0", "0", "5"]
+    assert [member["lag"] for member in json.loads(shell(*command, "--json").stdout)["members"]] == [0, 0, 5]
+
+
+@pytest.mark.parametrize("command", ["cluster status", "cluster members", "cluster doctor", "login ada"])
+def test_missing_https_is_reported_with_the_right_url(shell, node, command):
+    node.on("GET /api/v1/cluster", problem(421, "https-only"))
+    address = node.url.removeprefix("http://")
+    result = shell(*command.split(), "--server", address)
+    assert result.exit_code == 3
+    assert f"use https://{address}" in result.stderr
