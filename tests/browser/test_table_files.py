@@ -49,6 +49,20 @@ async def test_import_preview_lets_user_correct_column_mapping_and_date_format(n
     assert row[1:3] == ("A1", "2031-10-03T09:00:00+03:00") and "Нина" in row
 
 
+async def test_import_preview_offers_to_separate_seats_with_one_name(node, page):
+    await show(page, "tables")
+    form = page.locator(".table-import")
+    await form.locator("[name=what]").select_option("seats")
+    await form.locator("[name=space]").select_option("hq")
+    await form.locator("[name=file]").set_input_files(
+        {"name": "a.csv", "mimeType": "text/csv", "buffer": b"Desk,Wing\n1,East\n1,West\n"}
+    )
+    await form.get_by_role("button", name="Check the file").click()
+    await expect(form.locator("tr[data-action=skipped]")).to_contain_text("has the name of an earlier row")
+    await form.locator("[name=answer-same-name]").select_option(label="Import as separate seats")
+    await expect(form.locator("tr[data-action=added]")).to_contain_text(["1 (East)", "1 (West)"])
+
+
 async def test_import_preview_asks_about_ambiguous_rows_and_shows_warnings(node, page):
     await show(page, "tables")
     form = page.locator(".table-import")

@@ -10,8 +10,10 @@ from msgspec.structs import replace
 
 from deskraft.api.spaces.imports.directory import Directory, seats_of
 from deskraft.api.spaces.imports.plans import Ledger, Plan
+from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row, tidy
 from deskraft.api.spaces.imports.reader.vocabulary import key_of, keys_of, meaning
+from deskraft.api.spaces.imports.seat_namesakes import renamed_rows
 from deskraft.api.spaces.spaces.schemas import MAX_TITLE_CHARACTERS
 from deskraft.api.spaces.spaces.seat_fields import NoSuchConditionError, conditions_of, text_of
 from deskraft.api.spaces.spaces.side_effects import side_effects
@@ -35,6 +37,7 @@ _NUMBERS: dict[str, tuple[int, int | None]] = {
 }
 _KINDS = {"": "", "desk": "", "стол": "", "room": "room", "meeting room": "room", "переговорная": "room"}
 _ROOM_HEADINGS = "room, room name, meeting room, помещение, переговорная, комната, raum"
+_SAME_NAME = "same-name"  # The question about seats that share a name, and the reason to skip their rows.
 _WHOLE_NUMBER = re.compile(r"([0-9]{1,3}(?:[ \xa0\u202f][0-9]{3})?|[0-9]{1,9})(?:[.,]0{1,2})?")
 
 
@@ -55,7 +58,7 @@ def plan_seats(state: State, rows: Iterable[Row], directory: Directory) -> Plan:
 
     ledger.read(rows, take)
     parts = [
-        _of_space(state, state.spaces.by_id[space_id], space_rows, ledger)
+        _of_space(state, state.spaces.by_id[space_id], space_rows, directory, ledger)
         for space_id, space_rows in by_space.items()
     ]
     return Plan(ImportSeats(tuple(parts)), ledger)
@@ -84,9 +87,14 @@ def _name(row: Row) -> str:
     return row.get("seat") or row.get("label")
 
 
-def _of_space(state: State, space: Space, rows: list[tuple[Row, str | None]], ledger: Ledger) -> SeatsOfSpace:
+def _of_space(
+    state: State, space: Space, rows: list[tuple[Row, str | None]], directory: Directory, ledger: Ledger
+) -> SeatsOfSpace:
     existing = {details.seat_id: details for details in seats_of(state, space)}
+    with ledger.catching():
+        rows = _with_separate_namesakes(state, space, rows, existing, directory)
     ids = _ids(rows, existing)
+    namesakes: list[Row] = []
     seats: dict[str, tuple[Row, SeatDetails]] = {}
     names = [(name, getattr(details, name)) for details in existing.values() for name in ("zone", "floor")]
     names += [("zone", entry.zone) for entry in rules_of(state, space.id).zones]
@@ -100,14 +108,71 @@ def _of_space(state: State, space: Space, rows: list[tuple[Row, str | None]], le
             first, earlier = seats.setdefault(seat_id, (row, seat))
             if first is row:
                 ledger.sent.append(_preview(row, seat, before))
-            elif seat == earlier and row.get("space") == first.get("space"):
+            elif seat != earlier or row.get("space") != first.get("space"):
+                raise _conflict(row, first)
+            elif row.ignored != first.ignored:
+                ledger.skip(row, _SAME_NAME)
+                namesakes.append(row)
+            else:
                 ledger.settled.append(
                     replace(_preview(row, seat, before), action=UNCHANGED, reason="repeated")
                 )
-            else:
-                detail = f"{_name(row)} is on line {first.line} too, with other details"
-                raise row.error("seat", "seat-exists", detail, _name(row))
+    if namesakes:
+        ledger.warnings.append(_namesakes_warning(namesakes).view())
     return SeatsOfSpace(space.id, space.revision, tuple(seat for _, seat in seats.values()))
+
+
+def _conflict(row: Row, first: Row) -> LineError:
+    detail = f"{_name(row)} is on line {first.line} too, with other details"
+    error = row.error("seat", "seat-exists", detail, _name(row))
+    if row.ignored != first.ignored and row.answer(_SAME_NAME) != "separate":
+        error.asking(_SAME_NAME, "separate")
+    return error
+
+
+def _namesakes_warning(rows: list[Row]) -> LineError:
+    detail = (
+        f"rows that repeat a seat's name but differ in an ignored column: {len(rows)}. "
+        "They are skipped, unless you make them separate seats"
+    )
+    return (
+        rows[0].error("seat", "seats-differ", detail, str(len(rows))).asking(_SAME_NAME, "skip", "separate")
+    )
+
+
+def _with_separate_namesakes(
+    state: State,
+    space: Space,
+    rows: list[tuple[Row, str | None]],
+    existing: dict[str, SeatDetails],
+    directory: Directory,
+) -> list[tuple[Row, str | None]]:
+    """Give namesakes their own names, if the answer says so or an earlier import has done it. Raises `LineError`."""
+    renamed = renamed_rows([row for row, _ in rows], _ids(rows, existing))
+    seat_ids = {
+        line: directory.seat_id(state, space, row, _name(row)) or _with_derived_id(row, existing)
+        for line, row in renamed.items()
+    }
+    taken_ids = set(seat_ids.values())
+    # A seat that was imported under the shared name goes to the first of its rows, and keeps its id and bookings.
+    for row, shared_id in rows:
+        if row.line not in renamed or seat_ids[row.line] or shared_id is None or shared_id in taken_ids:
+            continue
+        own_label = renamed[row.line].get("label")
+        shared_label = row.get("label") or _name(row)
+        label = existing[shared_id].label
+        if label == own_label or not label.startswith(f"{shared_label} ("):
+            seat_ids[row.line] = shared_id
+            taken_ids.add(shared_id)
+    if rows[0][0].answer(_SAME_NAME) != "separate" and not all(seat_ids.values()):
+        return rows
+    return [(renamed.get(row.line, row), seat_ids.get(row.line, seat_id)) for row, seat_id in rows]
+
+
+def _with_derived_id(row: Row, existing: dict[str, SeatDetails]) -> str | None:
+    """Return the id that a new seat would get from the row's name, if a seat has that id and the row's label."""
+    seat = existing.get(seat_ids_for([_name(row)])[0])
+    return seat.seat_id if seat and seat.label == row.get("label") else None
 
 
 def _spelling_key(field: str, text: str) -> tuple[str, ...]:

@@ -44,6 +44,7 @@ class ParsedFile:
                     cells.role,
                     _error(cells.fault) if cells.fault else None,
                     cells.metadata,
+                    cells.ignored,
                 )
                 for cells in _decode_cells(data)
             ]

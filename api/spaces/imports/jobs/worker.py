@@ -59,6 +59,7 @@ class Cells(Struct, array_like=True, gc=False):
     role: str
     fault: LineView | None
     metadata: dict[str, str]
+    ignored: dict[int, str]
 
 
 class Batch(Struct, tag=True):
@@ -135,7 +136,9 @@ def parse(task: Task, data: bytes, emit: Callable[[WorkerMessage], None]) -> Non
 
 
 def _cells_of(row: Row) -> Cells:
-    return Cells(row.line, row.cells, row.role, row.fault.view() if row.fault else None, row.metadata)
+    return Cells(
+        row.line, row.cells, row.role, row.fault.view() if row.fault else None, row.metadata, row.ignored
+    )
 
 
 def _scan(table: Table, max_rows: int, progress: Callable[[int], None]) -> None:

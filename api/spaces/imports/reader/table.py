@@ -22,6 +22,7 @@ from deskraft.api.spaces.imports.reader.columns import (
     date_order_of,
     field_of,
     lasting_name,
+    password_columns,
     remark_of,
     rivals_of,
 )
@@ -53,6 +54,7 @@ _NAME_FIELDS = ("seat", "label", "zone", "floor", "login")
 # A spreadsheet error in these fields does not refuse the row: they hold free text, or a bad cell is only warned of.
 _LENIENT_FIELDS = ("note", "description", "reason", "email", "principal_name")
 _METADATA = ("id", "created_at", "checked_in")  # Columns that our exports write but imports do not store.
+_MASK = "***"  # Stands for a password.
 _BREAK = re.compile(r"[\t-\r\x85\u2028\u2029]")
 _PADDING = " \xa0\u2007\u2009\u202f\u3000\u200b\u200e\u200f\u202a\u202c\u2060\ufeff\x1a"
 _RULING = "\t\r\n`=–—-"
@@ -84,7 +86,8 @@ class Row:
 
     `role` is empty for plain data, "total" or "heading" for a row that is not data, and "unusual" or "unclear" for a row that
     may not be data. `fault` is a warning for "heading" and "unusual" rows, and an error otherwise. `metadata` holds the cells
-    that our exports write but imports do not store, keyed by heading.
+    that our exports write but imports do not store, keyed by heading. In a table of seats, `ignored` holds the filled cells
+    of all ignored columns, keyed by column index.
     """
 
     line: int
@@ -93,6 +96,7 @@ class Row:
     role: str = ""
     fault: LineError | None = None
     metadata: dict[str, str] = field(default_factory=dict)
+    ignored: dict[int, str] = field(default_factory=dict)
 
     def check(self) -> None:
         """Raise `LineError` if the row is malformed."""
@@ -294,6 +298,7 @@ class Table:
         headings = self.header.record.cells
         mapped = set(self.header.fields.values())
         self._unmapped = [at for at in range(len(headings)) if at not in mapped]
+        self._passwords = password_columns(self.header)
         self._metadata = {at: headings[at] for at in self._unmapped if headings[at] in _METADATA}
         if len(set(self._metadata.values())) < len(self._metadata):
             self._metadata = {}
@@ -307,7 +312,16 @@ class Table:
         for line, cells in self.records():
             if "".join(cells).strip(_PADDING + _RULING) and list(cells) != heading:
                 self._filled.update(at for at in self._unnamed if at < len(cells) and cells[at].strip())
-                yield line, cells
+                yield line, self._without_passwords(cells)
+
+    def _without_passwords(self, cells: Sequence[str]) -> Sequence[str]:
+        """Mask the passwords, so that no message can quote one. In a row with extra cells, they may have moved to the right."""
+        if not self._passwords:
+            return cells
+        width = len(self.header.record.cells)
+        shift = len(cells) - width if "".join(cells[width:]).strip() else 0
+        masked = {at + offset for at in self._passwords for offset in range(shift + 1)}
+        return [_MASK if at in masked and cell.strip() else cell for at, cell in enumerate(cells)]
 
     def _check_rivals(self, rivals: dict[str, list[int]], record: Sequence[str]) -> None:
         for name, others in rivals.items():
@@ -365,7 +379,13 @@ class Table:
         metadata = {
             name: record[at] for at, name in self._metadata.items() if at < len(record) and record[at]
         }
-        return Row(line, cells, self, role, remark, metadata)
+        return Row(line, cells, self, role, remark, metadata, self._ignored_cells(record))
+
+    def _ignored_cells(self, record: Sequence[str]) -> dict[int, str]:
+        if self.what != "seats":
+            return {}
+        texts = {at: shortened(tidy(record[at])) for at in self._unmapped if at < len(record)}
+        return {at: text for at, text in texts.items() if text}
 
     def _fault(self, line: int, record: Sequence[str], cells: dict[str, str]) -> LineError | None:
         width = len(self.header.record.cells)
