@@ -85,7 +85,7 @@ export class TableFile {
   }
 
   /** Render the response to a dry run or an import, or the details of an `import-refused` error. `offer` follows the questions. */
-  report({ lines = [], warnings = [], held = [], preview = [], reading = null, ...found }, offer = null) {
+  report({ lines = [], warnings = [], held = [], preview = [], reading = null, ...found }, offer) {
     const done = found.dry_run === false;
     const errors = lines.filter((line) => !line.question);
     const notes = warnings.filter((line) => done || !line.question || line.question === "spent-passes");
