@@ -20,7 +20,7 @@ class RowView(Struct, frozen=True):
         str,
         Meta(
             description="Why the row has no effect: `past`, `total`, `repeated`, `other-space`, `guest`, `system`, `leaver`, `held`, "
-            "or a booking's status."
+            "`same-name`, or a booking's status."
         ),
     ] = ""
     before: Annotated[dict[str, str], Meta(description="The present values of the fields that change.")] = {}
@@ -66,7 +66,7 @@ class ImportView(Struct, frozen=True):
     held: Annotated[
         list[LineView],
         Meta(
-            description="With `hold`: the first questions and errors of the rows that wait. `skipped_by_reason` counts these rows."
+            description="The first questions and errors of a staff list's rows that wait. `skipped_by_reason` counts these rows."
         ),
     ] = []
 

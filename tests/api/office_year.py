@@ -3,6 +3,8 @@
 The model knows who everybody is, and answers the import's questions truthfully: at once, or every few weeks while `hold` lets the
 rows wait. After each night, every password, link and session must open only its own person's account, every plain leaver must be
 blocked, and "Forgot password" must send everybody who works here a link or advice.
+
+The office reuses its leavers' ids and mailboxes. Between two lists, an administrator may import an old sheet or unblock a leaver.
 """
 
 from __future__ import annotations
@@ -48,6 +50,7 @@ class Employee:
     sessions: list[str] = field(default_factory=list, repr=False)
     runs_front_desk: bool = False
     is_administrator: bool = False
+    is_unblocked: bool = False  # An administrator has let this leaver in again.
     unusual_status: str = ""  # A status that the import cannot know.
     applied: tuple = ()  # The `cells` of the last list that did not hold this person.
 
@@ -71,6 +74,7 @@ class Office:
         self.answers_every = answers_every  # In lists. Above 1, the lists are imported with `hold`.
         self.waiting: list[Employee] = []  # The people whose rows the last list held.
         self.held_rows = 0  # In all lists.
+        self.old_sheets = 0  # Those that applied.
         self.names: set[str] = set()
         self.node = node
         self.rng = random.Random(seed)
@@ -101,6 +105,10 @@ class Office:
             else:
                 await self.import_whole_list(is_answered=night % self.answers_every == 0)
                 await self.check_accounts()
+                if self.rng.random() < 0.3:
+                    await self.unblock_by_hand()
+                if self.rng.random() < 0.3:
+                    await self.import_old_sheet()
                 await self.use_mailboxes()
                 await self.check_credentials()
                 await self.check_everybody_is_told_how_to_get_in()
@@ -120,8 +128,12 @@ class Office:
         return next((person for person in self.staff() if person.address == address), None)
 
     def possible_owner_of(self, address):
-        """Return the leaver at this address whose status no list has explained. That alone puts no address in doubt."""
+        """Return the leaver who keeps this address, because of an unblocking by hand or a status that no list has explained."""
         unexplained = [person for person in self.waiting if person.unusual_status and self.has_access(person)]
+        for person in self.people:
+            settings = self.state.notifications.settings.get(person.user_id)
+            if person.is_unblocked and settings and settings.address == address:
+                return person
         return next((person for person in unexplained if person.address == address), None)
 
     def fresh_address(self):
@@ -171,12 +183,43 @@ class Office:
             name = leaver.name if self.has_ids else self.name_for(last_name=leaver.name.split()[1])
             self.hire(name, leaver.address)
 
+    def reuse_id(self):
+        """Give a leaver's id, and sometimes the mailbox, to a newcomer with the same first name. A list has seen the leaver go."""
+        leavers = [person for person in self.people if not person.works_here and self.is_id_free(person)]
+        if not leavers:
+            return
+        leaver = leavers[-1]
+        name = self.name_for(first_name=leaver.name.split()[0])
+        if name in self.names_under(leaver.employee_id):
+            return
+        takes_mailbox = not self.owner_of(leaver.address) and self.rng.random() < 0.5
+        self.hire(name, leaver.address if takes_mailbox else "")
+        self.people[-1].employee_id = leaver.employee_id
+        leaver.is_listed = False
+        self.may_ask = True
+
+    def is_id_free(self, leaver):
+        was_blocked = is_blocked(self.state, leaver.user_id) or leaver.is_unblocked
+        return was_blocked and not self.is_id_passed_on(leaver)
+
+    def is_id_passed_on(self, person):
+        later = self.people[self.people.index(person) + 1 :]
+        return any(other.employee_id == person.employee_id for other in later)
+
+    def names_under(self, employee_id):
+        """Return the names that accounts have with this id. Nothing can tell apart two people who share both id and name."""
+        listings = (listing_of(self.state, user_id) for user_id in self.state.accounts.users)
+        return {listing.display_name for listing in listings if listing.employee_id == employee_id}
+
     def get_unusual_status(self):
         person = self.rng.choice([person for person in self.people if person.is_listed])
         person.unusual_status = f"Code {self.number()}"
 
     def rehire(self):
-        for person in [person for person in self.people if not person.works_here][-1:]:
+        leavers = [
+            person for person in self.people if not (person.works_here or self.is_id_passed_on(person))
+        ]
+        for person in leavers[-1:]:
             self.move(person, self.fresh_address() if self.owner_of(person.address) else person.address)
             person.works_here = True
             person.is_listed = True
@@ -184,6 +227,7 @@ class Office:
             # With a new id, the name or the address must be one that a list has shown, or nothing could identify the person.
             listing = listing_of(self.state, person.user_id)
             is_recognisable = person.name == listing.display_name or person.address == listing.address
+            self.may_ask |= person.name != listing.display_name
             if not self.has_ids:
                 person.name = listing.display_name
                 self.may_ask = True
@@ -193,12 +237,15 @@ class Office:
 
     def is_recognisable_after_a_change(self, person):
         """Return False for a returner whom no list has unblocked yet: only the old name or address may identify that account."""
-        return person.address not in self.touched and not is_blocked(self.state, person.user_id)
+        is_returning = is_blocked(self.state, person.user_id) or person.is_unblocked
+        return person.address not in self.touched and not is_returning
 
     def marry(self):
         person = self.rng.choice(self.staff())
         if self.is_recognisable_after_a_change(person):
-            person.name = self.name_for(first_name=person.name.split()[0])
+            name = self.name_for(first_name=person.name.split()[0])
+            if name not in self.names_under(person.employee_id):
+                person.name = name
             self.move(person, self.fresh_address())
 
     def swap_addresses(self):
@@ -212,6 +259,35 @@ class Office:
     def change_columns(self):
         self.columns = list(dict.fromkeys((*self.columns, self.rng.choice(list(NEW_COLUMNS)))))
         self.rng.shuffle(self.columns)
+
+    async def unblock_by_hand(self):
+        """Unblock a leaver: one whom a held row may mean or, more rarely, any other."""
+        leavers = [
+            person
+            for person in self.people
+            if not person.works_here and is_blocked(self.state, person.user_id)
+        ]
+        if self.rng.random() < 0.8:
+            leavers = list(filter(self.may_be_meant_by_held_row, leavers))
+        for person in leavers[-1:]:
+            assert (await self.node.post(f"{API}/admin/users/{person.user_id}/unblock", {}, self.admin)).ok
+            await self.node.post(f"{API}/admin/users/{person.user_id}/demote", {}, self.admin)
+            person.is_unblocked = True
+
+    async def import_old_sheet(self):
+        """Import a team's sheet without `sync`. It has recent leavers too, and predates the changes in the held rows."""
+        team = self.rng.choice(TEAMS)
+        lines = ["Name,Email,Employee ID"]
+        for person in self.people:
+            if (
+                person.team == team
+                and person.applied
+                and (person.works_here or self.may_be_meant_by_held_row(person))
+            ):
+                name, address, employee_id, _ = person.applied
+                lines.append(f"{name},{address},{employee_id if self.has_ids else ''}")
+        body = {"what": "people", "csv": "\n".join(lines)}
+        self.old_sheets += (await self.node.post(f"{API}/admin/import", body, self.admin)).ok
 
     # --- the nightly import ---
 
@@ -227,12 +303,12 @@ class Office:
             lines.append(",".join(map(cells.get, self.columns)))
         return people, lines
 
-    async def send(self, text, **answers):
+    async def send(self, text, query="", **answers):
         body = {"what": "people", "csv": text, "sync": True, "adopt": True, "answers": self.answers | answers}
         body["hold"] = self.answers_every > 1
         # The model reads the held rows from the preview, so that must list them all.
         with patch.object(plans, "MAX_ROWS_SHOWN", len(self.people)):
-            response = await self.node.post(f"{API}/admin/import", body, self.admin)
+            response = await self.node.post(f"{API}/admin/import{query}", body, self.admin)
         return await response.json(content_type=None)
 
     async def import_whole_list(self, *, is_answered):
@@ -241,8 +317,11 @@ class Office:
         self.blocked_before = {
             person.user_id for person in self.people if is_blocked(self.state, person.user_id)
         }
+        text = "\n".join(lines) + "\n"
+        if self.answers_every == 1:
+            await self.answer_preview(people, text)
         while True:
-            view = await self.send("\n".join(lines) + "\n", **confirmed)
+            view = await self.send(text, **confirmed)
             errors = view["lines"]
             if is_answered and not errors:
                 errors = [doubt for doubt in view["held"] if doubt["question"]]
@@ -263,6 +342,20 @@ class Office:
         self.may_ask = bool(self.waiting)
         assert (await self.node.post(f"{API}/admin/invitations/people", {}, self.admin)).ok
 
+    async def answer_preview(self, people, text):
+        """Answer a dry run, as a terminal does. Without `hold`, the import would otherwise assume some of the answers."""
+        while True:
+            view = await self.send(text, "?dry_run=true")
+            lines = [*view["lines"], *view["held"], *view["warnings"]]
+            questions = [line for line in lines if line["question"] and line["code"] != "many-leavers"]
+            if not questions:
+                return
+            assert not any(line["question"] in self.answers for line in questions), (
+                f"no answer releases {questions}"
+            )
+            for line in questions:
+                self.answers[line["question"]] = self.answer(people[line["line"] - 2], line)
+
     def answer(self, person, error):
         if error["code"] == "ambiguous-leaver" and person.unusual_status:
             return "stays" if person.works_here else "left"
@@ -272,13 +365,12 @@ class Office:
         return "same" if person.user_id == user_id else "new"
 
     def has_left_unrecognisably(self, person):
-        """Return whether the person got a new id or, without ids, a new name, and left before a list gave it to the account."""
+        """Return whether the person got a new id or name, and left before a list gave it to the account."""
         if person.works_here or not person.user_id:
             return False
         listing = listing_of(self.state, person.user_id)
-        if self.has_ids:
-            return person.employee_id != listing.employee_id
-        return person.name != listing.display_name
+        has_new_id = self.has_ids and person.employee_id != listing.employee_id
+        return has_new_id or person.name != listing.display_name
 
     async def import_cut_list(self):
         """Import a file that ends inside a row, which must be refused, or that lacks its last rows, which the next list repairs."""
@@ -300,14 +392,15 @@ class Office:
         state = self.state
         listings = {user_id: listing_of(state, user_id) for user_id in state.accounts.users}
         by_key = {
-            listing.employee_id or listing.display_name: user_id for user_id, listing in listings.items()
+            (listing.employee_id, listing.display_name): user_id for user_id, listing in listings.items()
         }
         for person in self.staff():
             if person in self.waiting:
                 continue
-            key = person.employee_id if self.has_ids else person.name
+            key = (person.employee_id if self.has_ids else "", person.name)
             assert key in by_key, f"{person} has no account"
             person.applied = person.cells
+            person.is_unblocked = False
             person.user_id = person.user_id or by_key[key]
             assert sum(other.user_id == person.user_id for other in self.people) == 1, (
                 f"{person} and a colleague share an account"
@@ -322,9 +415,12 @@ class Office:
             assert bool(status.staff_of) == person.runs_front_desk, f"{person} lost the front desk"
             assert (user.role == "admin") == person.is_administrator, f"{person} has the wrong role"
         for person in self.people:
+            if not person.works_here and person.user_id in self.blocked_before:
+                assert is_blocked(state, person.user_id), f"a list has reopened the account of {person}"
             if is_blocked(state, person.user_id):
                 person.is_administrator = False
-            elif not person.works_here:
+                person.is_unblocked = False
+            elif not (person.works_here or person.is_unblocked):
                 assert self.may_be_meant_by_held_row(person), f"{person} has left and is not blocked"
         for person in self.waiting:
             is_blocked_now = is_blocked(state, person.user_id) and person.user_id not in self.blocked_before
@@ -340,7 +436,7 @@ class Office:
         """Return whether the person's password should work. An account that a held row may mean stays as it is."""
         if self.may_be_meant_by_held_row(person):
             return not is_blocked(self.state, person.user_id)
-        return person.works_here
+        return person.works_here or person.is_unblocked
 
     async def check_everybody_is_told_how_to_get_in(self):
         self.deliver_mail()
@@ -461,5 +557,5 @@ class Office:
 
 EVENTS = (
     Office.hire, Office.leave, Office.leave, Office.namesake_succeeds, Office.rehire, Office.marry, Office.swap_addresses,
-    Office.change_columns, Office.get_unusual_status,
+    Office.change_columns, Office.get_unusual_status, Office.reuse_id,
 )  # fmt: skip

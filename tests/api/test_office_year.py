@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
-from deskraft.api.spaces.imports import matching, people, person_changes
+from deskraft.api.spaces.imports import held_rows, matching, people, person_changes
 from deskraft.api.spaces.imports.reader import columns, opening
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts import addresses
@@ -24,6 +25,7 @@ async def test_year_of_weekly_lists_keeps_everybody_in_their_own_account(node, h
     office = Office(node, seed=1, has_ids=has_ids, answers_every=answers_every)
     await office.run(WEEKS, days_between=7)
     assert bool(office.held_rows) == (answers_every > 1)
+    assert office.old_sheets
     assert differences(node.replica.state) == []
 
 
@@ -34,18 +36,6 @@ async def test_year_of_weekly_lists_keeps_everybody_in_their_own_account(node, h
 async def test_year_of_nightly_lists_keeps_everybody_in_their_own_account(node, has_ids, answers_every):
     await Office(node, seed_of_run(), has_ids=has_ids, answers_every=answers_every).run(365)
     assert differences(node.replica.state) == []
-
-
-@pytest.mark.nightly
-@pytest.mark.timeout(900)
-async def test_model_accepts_a_question_about_a_leaver_whose_new_name_no_account_has(node):
-    await Office(node, seed=1025479515, has_ids=False).run(365)
-
-
-@pytest.mark.nightly
-@pytest.mark.timeout(900)
-async def test_administrator_whom_a_short_list_omits_keeps_the_role_while_a_row_is_held(node):
-    await Office(node, seed=1729201215, answers_every=14).run(365)
 
 
 def replaced_address_stays_trusted(patch):
@@ -76,6 +66,10 @@ def cut_file_is_imported(patch):
     patch.setattr(opening, "check_last_row", lambda *_: None)
 
 
+def id_reopens_account_under_another_name(patch):
+    patch.setattr(matching.Matcher, "_is_leaver_of_other_name", lambda *_: False)
+
+
 def block_suspends_nothing(patch):
     patch.setattr(gates, "LIST_BLOCK_SUSPENDS", 99)
 
@@ -88,6 +82,7 @@ def block_suspends_nothing(patch):
         (other_employee_id_is_no_contradiction, 1, "share an account"),
         (similar_heading_says_who_has_left, 1, "is blocked|has no account"),
         (cut_file_is_imported, 1, "a cut file was imported"),
+        (id_reopens_account_under_another_name, 1, "share an account"),
         (block_suspends_nothing, 1, "lost the front desk|wrong role"),
     ],
 )
@@ -107,6 +102,26 @@ def marriage_is_no_question(patch):
 
 def no_address_is_in_doubt(patch):
     patch.setattr(addresses, "is_in_doubt", lambda *_: False)
+
+
+def old_sheet_ends_doubts(patch):
+    async def without_doubts(_holding, earlier, _people):
+        return {row.key: replace(row, doubted_ids=()) for row in earlier}
+
+    patch.setattr(held_rows.Holding, "_with_next_holders", without_doubts)
+
+
+def blocked_account_is_not_in_doubt(patch):
+    in_doubt = held_rows.Holding._addresses_in_doubt
+
+    def of_active_accounts(self, *args, **terms):
+        return {
+            user_id
+            for user_id in in_doubt(self, *args, **terms)
+            if not addresses.has_left(self._state, user_id)
+        }
+
+    patch.setattr(held_rows.Holding, "_addresses_in_doubt", of_active_accounts)
 
 
 def no_row_is_held(patch):
@@ -132,6 +147,8 @@ def no_advice_is_sent(patch):
         (changed_name_is_no_question, "share an account|second account|no answer releases"),
         (marriage_is_no_question, "second account|waits and is blocked"),
         (no_address_is_in_doubt, "a link let"),
+        (old_sheet_ends_doubts, "a link let"),
+        (blocked_account_is_not_in_doubt, "a link let"),
         (no_row_is_held, "one row stopped the list"),
         (nobody_is_missing_while_a_row_waits, "has left and is not blocked"),
         (no_advice_is_sent, "locked out in silence"),

@@ -203,7 +203,8 @@ async def test_new_hire_with_a_leavers_first_name_and_address_does_not_get_their
     await send(node, "people", f"{head}Max Horn,{MAX},Active")
     await answered(node, f"{head}Max Horn,{MAX},Terminated", "block")
     table = f"{head}Max Berg,{MAX},Active"
-    assert tally(await answered(node, table, "new")) == (1, 0, 0, 0)
+    (held,) = (await send(node, "people", table))["held"]
+    assert tally(await send(node, "people", table, answers={held["question"]: "new"})) == (1, 0, 0, 0)
     assert tally(await send(node, "people", f"{table}\nMax Horn,{MAX},Terminated")) == (0, 0, 0, 2)
     assert list(accounts(node).values()) == [("Max Horn", "", (), True), ("Max Berg", MAX, (), False)]
 

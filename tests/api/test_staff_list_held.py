@@ -87,7 +87,6 @@ async def advice_for(node, name):
     [
         "Name,Email\n{},ida@example.com",
         "Username,Name,Email\nida,{},ida@example.com",
-        "Username,Name\nida,{}",
         "ID,Name,Email\n1,{},ida@example.com",
     ],
 )
@@ -131,15 +130,14 @@ async def test_inherited_address_opens_no_account_until_the_answer(node, sync, c
 
 
 @pytest.mark.parametrize("hold", [False, True])
-async def test_complete_list_that_spares_a_missing_account_keeps_its_address_in_doubt(node, hold):
+async def test_doubt_ends_when_the_complete_list_no_longer_has_its_row(node, hold):
     await holding(node, f"Ida Falk,{IDA}")
     await holding(node)
     await administer(node, "ida", "unblock")
     await holding(node, f"Ivo Falk,{IDA}")
+    assert await reset_goes_to(node, IDA) is None
     await holding(node, hold=hold)
-    assert (blocked(node), await reset_goes_to(node, IDA)) == ([], None)
-    await holding(node, f"Ida Falk,{IDA}", hold=hold)
-    assert await reset_goes_to(node, IDA) == "ida"
+    assert (blocked(node), await reset_goes_to(node, IDA)) == ([], "ida")
 
 
 async def test_advice_is_in_the_members_language(node):

@@ -237,3 +237,20 @@ async def test_import_screen_lets_a_doubtful_row_wait_and_takes_the_answer_later
         "Ivo Falk",
         {},
     )
+
+
+@pytest.mark.parametrize(
+    ("language", "device"), [pytest.param("en", "desktop", marks=pytest.mark.nightly), ("ru", "phone")]
+)
+async def test_import_screen_asks_about_another_name_on_a_blocked_account(
+    empty_cluster, open_page, language, device
+):
+    node = empty_cluster
+    await import_people(node, await node.admin(), "login,name,blocked\nfalk,Ida Falk,yes\n")
+    page = await visit_as_admin(node, open_page, "#/admin/import", language=language, device=device)
+    await choose_file(page, "login,name,blocked\nfalk,Ivo Falk,no\n")
+    await expect(page.locator("[data-count=held]")).to_contain_text("1")
+    await expect(page.locator("[data-act=import]")).to_be_visible()
+    await expect(page.locator(".table-questions select")).to_have_value("")
+    await page.locator(".table-questions select").select_option("new")
+    await expect(page.locator("[data-count=added]")).to_contain_text("1")

@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Container, Iterator
 from itertools import islice
+from operator import attrgetter
 
 from anyascii import anyascii
 
 from deskraft.api.auth.login_names import login_key_of
 from deskraft.api.core.transport.pacing import paced
+from deskraft.api.spaces.imports.held_rows import is_unmatched
 from deskraft.api.spaces.imports.identity import Identity, id_digest_in, id_key
 from deskraft.statemachine.accounts.store import name_key
 from deskraft.statemachine.accounts.users.model import User
@@ -32,7 +34,7 @@ class AccountIndex:
         # The listed accounts that no row matches, each with the words of its name.
         self.missing: dict[str, frozenset[str]] = {}
         # User ids by "id 7", "address a@b" or "name ada" of the last list, by "word ada" of a missing person,
-        # and by "held DIGEST" of a held row's stable id.
+        # and by "held DIGEST" of the stable id of a held row that matches no account.
         self._user_ids: dict[str, tuple[str, ...]] = {}
         # User ids by the lower-case addresses of their active rows in this list.
         self.by_row_address: dict[str, str] = {}
@@ -40,7 +42,7 @@ class AccountIndex:
     async def build(self) -> None:
         """Index the accounts that an earlier list has named, and those that its held rows may mean."""
         state = self._state
-        for held_row in state.held_rows.by_key.values():
+        for held_row in filter(is_unmatched, state.held_rows.by_key.values()):
             for user_id in held_row.user_ids:
                 self._add("held", id_digest_in(held_row.key), user_id)
         async for user_id in paced(list(state.accounts.users), _ACCOUNTS_A_TURN):
@@ -73,7 +75,7 @@ class AccountIndex:
     def candidates(self, identity: Identity) -> Iterator[User]:
         """Yield the accounts that share an id, a login, an address or the name with the row, the strongest evidence first."""
         state = self._state
-        by_id = self._find("id", id_key(identity.employee_id))
+        by_id = [user.id for user in self.with_id(identity)]
         user_ids: list[str] = []
         if identity.has_stable_id:
             user_ids += by_id
@@ -83,11 +85,17 @@ class AccountIndex:
             user_ids += self._find("address", address)
             user_ids.append(self.by_row_address.get(address, ""))
         user_ids += by_id
-        user_ids += self.namesakes(identity.name)
+        if not (identity.is_name_lost and identity.addresses):
+            user_ids += self.namesakes(identity.name)
         for user_id in dict.fromkeys(user_ids):
             user = state.accounts.users.get(user_id)
             if user is not None and user.login_key:
                 yield user
+
+    def with_id(self, identity: Identity) -> list[User]:
+        """Return the accounts that a list gave the row's employee id, the newest first. A reused id has several."""
+        users = map(self._state.accounts.users.__getitem__, self._find("id", id_key(identity.employee_id)))
+        return sorted(users, key=attrgetter("created_at_ms"))[::-1]
 
     def held_under_id(self, identity: Identity) -> Iterator[User]:
         """Return the accounts that a held row with this row's stable id may mean."""

@@ -1,7 +1,7 @@
 """With `hold`, a doubtful row of a staff list waits. The accounts that it may mean stay untouched, and the other rows apply.
 
 The file is not kept: the next import reads the row again. The state only records which rows wait and whose addresses are in
-doubt (`statemachine/spaces/imports/held_rows.py`).
+doubt (`statemachine/spaces/imports/held_rows.py`). A doubt belongs to its row, and ends when that row no longer waits.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from deskraft.api.core.transport.pacing import paced
-from deskraft.api.spaces.imports.identity import Identity, digest_of
+from deskraft.api.spaces.imports.identity import Identity, digest_of, person_digest_in
 from deskraft.api.spaces.imports.person import Person, StaffOptions, preview_values
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.table import Row, Table
@@ -25,6 +25,12 @@ from deskraft.statemachine.versions import SINCE
 from deskraft.wire.problems import LineView
 
 HELD = "held"  # The reason of a row that is skipped because it waits.
+_MATCHED = "matched-"  # Begins the `HeldRow.question` of a row whose account is known.
+
+
+def is_unmatched(row: HeldRow) -> bool:
+    """Return whether it is still open whose row this is."""
+    return not row.question.startswith(_MATCHED)
 
 
 def concerns_whole_file(row: Row, error: LineView) -> bool:
@@ -45,7 +51,7 @@ class Holding:
         # The ids of the untouched accounts, each with the line that holds it.
         self.accounts: dict[str, int] = {}
         self._rows: dict[str, HeldRow] = {}  # By key.
-        self._without_address_ids: set[str] = set()  # The users who do not get their row's address.
+        self._doubting_rows: dict[str, HeldRow] = {}  # The first of those that put an address in doubt.
 
     @property
     def is_full(self) -> bool:
@@ -63,11 +69,17 @@ class Holding:
         is_matched: bool,
     ) -> None:
         """Hold a row and its possible accounts. `is_matched` means that it is known whose row this is."""
+        self._record(identity.key, identity, doubt, user_ids, is_matched=is_matched)
+        self._skip(ledger, row, doubt, user_ids)
+
+    def _skip(self, ledger: Ledger, row: Row, doubt: LineView, user_ids: list[str]) -> None:
+        if self.is_full:
+            ledger.errors.append(doubt)
+            return
         ledger.skip(row, HELD)
         self.doubts.append(doubt)
         for user_id in user_ids:
             self.hold_account(user_id, row.line)
-        self._record(identity, doubt, user_ids, is_matched=is_matched)
 
     def hold_account(self, user_id: str, line: int) -> None:
         """Leave an account untouched, or uncreated, because of the row on this line."""
@@ -83,7 +95,7 @@ class Holding:
             if person.user_id in self.accounts:
                 dependants.setdefault(person.user_id, []).append(person)
             elif not person.has_left:
-                for holder_id in self._holders([person.address]) - {person.user_id}:
+                for holder_id in self._owners([person.address]) - {person.user_id}:
                     dependants.setdefault(holder_id, []).append(person)
         pending = list(self.accounts)
         while pending and not self.is_full:
@@ -94,9 +106,8 @@ class Holding:
                     continue
                 row = Row(person.line, preview_values(person, (), ledger), table)
                 doubt = LineView(person.line, "depends-on-held", f"this row waits for line {line}", str(line))
-                self.hold(
-                    ledger, row, _identity_of(person), doubt, [person.user_id], is_matched=not person.has_left
-                )
+                self._record_person(person, doubt)
+                self._skip(ledger, row, doubt, [person.user_id])
                 pending.append(person.user_id)
         return ledger
 
@@ -105,61 +116,100 @@ class Holding:
 
         Without `hold`, only an answer that the address's holder is somebody else (`Matcher.succeeded_ids`) puts it in doubt.
         """
-        self._without_address_ids.add(person.user_id)
-        is_passed_on = not succeeded_ids.isdisjoint(self._holders([person.address]))
-        can_record = self._state.version >= SINCE["HeldRows"] and len(self._rows) < MAX_HELD_ROWS
-        if can_record and (self._options.hold or is_passed_on):
-            doubt = LineView(person.line, "address-withheld", "")
-            identity = _identity_of(person)
-            self._record(identity, doubt, [person.user_id], is_matched=True)
+        owner_ids = self._owners([person.address])
+        is_passed_on = owner_ids & succeeded_ids or owner_ids & self._state.held_rows.doubted_ids
+        if len(self._rows) < MAX_HELD_ROWS and (self._options.hold or is_passed_on):
+            self._record_person(person, LineView(person.line, "address-withheld", ""))
 
-    async def to_store(self, people: dict[str, Person], leaver_ids: set[str]) -> HeldRows | None:
-        """Return all rows that wait once `people` are imported and the leavers blocked, or None if the state has them already."""
-        rows = dict(self._rows)
-        for row in await self._unsettled_rows(people, leaver_ids):
-            rows.setdefault(row.key, row)
-        if rows == self._state.held_rows.by_key:
+    async def to_store(
+        self, table: Table, people: dict[str, Person], answered_addresses: set[str]
+    ) -> HeldRows | None:
+        """Return all rows that wait once `people` are imported, or None if there is nothing to store.
+
+        A list with `sync` has everybody, so its held rows replace the earlier ones.
+        """
+        if self._options.sync or not self._state.held_rows.by_key:
+            return self._unless_stored(self._rows)
+        earlier = [
+            row
+            for row in self._state.held_rows.by_key.values()
+            if row.address.lower() not in answered_addresses
+        ]
+        if table.options.answers:
+            applied_keys = {person.row_key async for person in paced(people.values())}
+            earlier = [row for row in earlier if row.key not in applied_keys]
+        if self._options.hold:
+            earlier = await self._not_replaced(earlier, people)
+        return self._unless_stored(await self._with_next_holders(earlier, people) | self._rows)
+
+    def to_store_if_refused(self) -> HeldRows | None:
+        """Return the stored rows with as many of this file's doubts as fit, or None. A refused file ends no doubt."""
+        if not self._options.hold:
+            return None
+        rows = dict(self._state.held_rows.by_key)
+        room = MAX_HELD_ACCOUNTS - sum(map(_size, rows.values()))
+        for key, row in self._doubting_rows.items():
+            earlier = rows.get(key)
+            joined = _joined(earlier, row)
+            growth = _size(joined) - (_size(earlier) if earlier else 0)
+            if growth <= room and (earlier or len(rows) < MAX_HELD_ROWS):
+                rows[key] = joined
+                room -= growth
+        return self._unless_stored(rows)
+
+    def _unless_stored(self, rows: dict[str, HeldRow]) -> HeldRows | None:
+        if self._state.version < SINCE["HeldRows"] or rows == self._state.held_rows.by_key:
             return None
         return HeldRows(tuple(rows.values()))
 
-    async def _unsettled_rows(self, people: dict[str, Person], leaver_ids: set[str]) -> list[HeldRow]:
-        """Return the earlier held rows that still wait. A list settles only the addresses whose owners it names."""
-        stored = list(self._state.held_rows.by_key.values())
-        if not (stored and self._options.update):
-            return stored
-        settled_ids = set(leaver_ids)
-        addresses = set()
+    async def _not_replaced(self, earlier: list[HeldRow], people: dict[str, Person]) -> list[HeldRow]:
+        """Return the earlier doubts whose person and address this list does not name. It may be another department's list."""
+        named = {person_digest_in(key) for key in self._rows}
         async for person in paced(people.values()):
-            if self._names_owner_of_address(person) and person.user_id not in self._without_address_ids:
-                settled_ids.add(person.user_id)
-                addresses.add(person.address.lower())
-        unsettled = []
-        for row in stored:
-            if row.doubted_ids:
-                open_ids = set(row.doubted_ids) - settled_ids
-                is_needed = any(not is_given_up(self._state, user_id) for user_id in open_ids)
-            else:  # The row only keeps its question from being announced again after a one-off import.
-                is_needed = not (self._options.hold or self._options.sync)
-            if is_needed and row.address.lower() not in addresses:
-                unsettled.append(row)
-        return unsettled
+            user = self._state.accounts.users.get(person.user_id)
+            # A bare address does not say that the mailbox is still that of the person whom the account names.
+            says_who = person.name or person.employee_id or not (user and user.display_name)
+            if person.address and says_who:
+                named.update((person_digest_in(person.row_key), person.address.lower(), person.user_id))
+        named.discard("")
+        return [
+            row
+            for row in earlier
+            if not named.issuperset(row.doubted_ids)
+            and named.isdisjoint((person_digest_in(row.key), row.address.lower()))
+        ]
 
-    def _names_owner_of_address(self, person: Person) -> bool:
-        """Return whether the row says whose its address is. A bare address does so only for an account without a name."""
-        user = self._state.accounts.users.get(person.user_id)
-        is_nameless = user is None or not user.display_name
-        return bool(person.address and (person.name or person.employee_id or is_nameless))
+    async def _with_next_holders(
+        self, earlier: list[HeldRow], people: dict[str, Person]
+    ) -> dict[str, HeldRow]:
+        """Return the earlier rows by key. If this list gives an account the address of an unmatched row, the doubt follows."""
+        rows = {row.key: row for row in earlier}
+        keys = {row.address.lower(): row.key for row in earlier if row.address and is_unmatched(row)}
+        async for person in paced(people.values()):
+            key = keys.get(person.address.lower())
+            if key and person.user_id in self._state.accounts.users:
+                rows[key] = replace(rows[key], doubted_ids=_union(rows[key].doubted_ids, [person.user_id]))
+        return rows
 
-    def _record(self, identity: Identity, doubt: LineView, user_ids: list[str], *, is_matched: bool) -> None:
+    def _record_person(self, person: Person, doubt: LineView) -> None:
+        addresses = [person.address] if person.address else []
+        identity = Identity(login=person.login, employee_id="", addresses=addresses, name=person.name)
+        self._record(person.row_key, identity, doubt, [person.user_id], is_matched=not person.has_left)
+
+    def _record(
+        self, key: str, identity: Identity, doubt: LineView, user_ids: list[str], *, is_matched: bool
+    ) -> None:
         existing_ids = {user_id for user_id in user_ids if user_id in self._state.accounts.users}
         doubted_ids = self._addresses_in_doubt(identity, existing_ids, is_matched=is_matched)
         question = digest_of(doubt.code, doubt.question)
-        row = self._rows.get(identity.key) or HeldRow(identity.key, question, doubt.line, identity.address)
-        self._rows[row.key] = replace(
-            row,
-            user_ids=tuple(sorted(existing_ids.union(row.user_ids))),
-            doubted_ids=tuple(sorted(doubted_ids.union(row.doubted_ids))),
-        )
+        if is_matched:
+            question = _MATCHED + question
+        row = HeldRow(key, question, doubt.line, identity.address, _union(existing_ids), _union(doubted_ids))
+        row = _joined(self._rows.get(key), row)
+        if not self.is_full:
+            self._rows[key] = row
+        if row.doubted_ids and len(self._doubting_rows) < MAX_HELD_ROWS:
+            self._doubting_rows[key] = row
 
     def _addresses_in_doubt(self, identity: Identity, user_ids: set[str], *, is_matched: bool) -> set[str]:
         """Return the ids of the accounts whose mailbox may be somebody else's by now.
@@ -178,12 +228,30 @@ class Holding:
         return user_id in self._holders([listing_of(self._state, user_id).address])
 
     def _holders(self, addresses: Iterable[str]) -> set[str]:
-        """Return the ids of the accounts whose links go to these addresses."""
+        """Return the ids of the accounts that have these addresses. A blocked account counts, because it can be unblocked."""
         by_address = self._state.notifications.by_address
-        user_ids = (user_id for address in addresses for user_id in by_address.get(address.lower(), ()))
-        return {user_id for user_id in user_ids if not is_given_up(self._state, user_id)}
+        return {user_id for address in addresses for user_id in by_address.get(address.lower(), ())}
+
+    def _owners(self, addresses: Iterable[str]) -> set[str]:
+        """Return the ids of the accounts whose links go to these addresses."""
+        return {user_id for user_id in self._holders(addresses) if not is_given_up(self._state, user_id)}
 
 
-def _identity_of(person: Person) -> Identity:
-    addresses = [person.address] if person.address else []
-    return Identity(login=person.login, employee_id="", addresses=addresses, name=person.name)
+def _joined(earlier: HeldRow | None, row: HeldRow) -> HeldRow:
+    """Return one row that names the accounts of two rows with the same key."""
+    if earlier is None:
+        return row
+    return replace(
+        earlier,
+        user_ids=_union(earlier.user_ids, row.user_ids),
+        doubted_ids=_union(earlier.doubted_ids, row.doubted_ids),
+    )
+
+
+def _union(*user_ids: Iterable[str]) -> tuple[str, ...]:
+    return tuple(sorted(set().union(*user_ids)))
+
+
+def _size(row: HeldRow) -> int:
+    """Return how much of MAX_HELD_ACCOUNTS the row takes."""
+    return len(row.user_ids) + len(row.doubted_ids)

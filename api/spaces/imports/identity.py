@@ -46,10 +46,21 @@ class Identity(NamedTuple):
         return self.addresses[0] if self.addresses else ""
 
     @property
+    def is_name_lost(self) -> bool:
+        """Whether an export has turned every letter of the name into "?". Such a name does not even equal itself."""
+        return "?" in self.name and not _WORD.search(self.name)
+
+    @property
     def key(self) -> str:
-        """Digests of the stable id and of the other parts, by which the next list recognises the row on any line."""
+        """Digests of the stable id, the login with the address, and the name, by which the next list recognises the row."""
         id_digest = digest_of(id_key(self.employee_id)) if self.has_stable_id else ""
-        return f"{id_digest}-{digest_of(self.login, self.address, self.name)}"
+        name_digest = digest_of(self.name) if self.name else ""
+        return f"{id_digest}-{digest_of(self.login, self.address)}_{name_digest}"
+
+
+def person_digest_in(key: str) -> str:
+    """Return the digest of the stable id in an `Identity.key`, else that of the name, else an empty string."""
+    return id_digest_in(key) or key.partition("_")[2]
 
 
 def id_digest_in(key: str) -> str:

@@ -52,6 +52,7 @@ class Person(Struct, gc=False):
     """What all rows of one person say. `groups` and `has_left` are None if the list has no column for them."""
 
     line: int
+    row_key: str  # The `Identity.key` of the first row.
     user_id: str
     login: str
     login_key: str

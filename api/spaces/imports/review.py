@@ -134,6 +134,7 @@ class Review:
         self._skip_reasons: Counter[str] = Counter()
         self._staff = StaffList(replica.state, replica.now_ms(), staff_options, self._new_groups)
         self.held: HeldRows | None = None  # The rows of a staff list that wait, if they must be stored.
+        self.held_despite_errors: HeldRows | None = None  # The rows to store although the list is refused.
         self._entries: list[Entry] = []  # Every item to store, except past bookings.
         self._past: list[Entry] = []  # Past bookings, in file order.
         self._past_by_day: dict[int, list[Entry]] = {}
@@ -332,10 +333,12 @@ class Review:
             await asyncio.sleep(0)
         for without_address in changes.without_address:
             staff.holding.hold_address(without_address, staff.matcher.succeeded_ids)
-        self.held = await staff.holding.to_store(staff.people, changes.leaver_ids)
+        self.held = await staff.holding.to_store(table, staff.people, staff.matcher.answered_addresses)
         self._safeguard_against_many_held_rows()
         if not self.errors:
             self._safeguard_against_many_leavers(table, staff.index.imported + changes.adopted)
+        if self.errors:
+            self.held_despite_errors = staff.holding.to_store_if_refused()
 
     def _safeguard_against_many_held_rows(self) -> None:
         """Refuse the file, with its questions, if more is in doubt than the state can record."""

@@ -54,6 +54,7 @@ from deskraft.statemachine.spaces.imports.model import (
     ImportBookings,
     ImportCommand,
     Imported,
+    ImportPeople,
     ImportSeats,
     NewPerson,
 )
@@ -87,7 +88,8 @@ async def import_table(context: RequestContext, body: ImportBody) -> web.Respons
     address, unless the row contradicts the account. The account then follows the cells that differ from the last list. People
     who have left are blocked. A token with the scope `admin:staff-list` can import only people.
 
-    With `hold`, a doubtful row of a staff list does not refuse the file. It waits, and `held` in the response says why.
+    With `hold`, a doubtful row of a staff list does not refuse the file. It waits, and `held` in the response says why. A row
+    that would reopen a blocked account under another name waits even without `hold`.
 
     A file with more than 1,000 rows or 1 MiB, or one that changes more than 100 accounts, needs an import job.
     Import jobs do not support `assignments`, so split such a file instead.
@@ -168,10 +170,16 @@ async def _reviewed(
             review.errors.append(LineView(1, "too-many-rows", detail, str(MAX_IMPORTED_UPDATES)))
         if dry_run:
             return json_response(review.preview(table, table.reading()), context.index)
+        identity = context.identity()
+        if review.held_despite_errors is not None:
+            # The request's idempotency key is not used, because a retry must be refused too.
+            doubts = ImportPeople(people=(), held=review.held_despite_errors)
+            await context.execute(
+                doubts, scope=identity.user_id, key=None, body=body, session_id=identity.session_id
+            )
         if review.errors:
             raise TableRefusedError(review.errors, table.reading())
         command, entries = review.command(entries)
-        identity = context.identity()
         outcome = await context.execute(
             _bounded(command),
             scope=identity.user_id,

@@ -35,8 +35,8 @@ class _Words(NamedTuple):
 _WORDS: dict[Language, _Words] = {
     "en": _Words(
         held_subject="Rows of the staff list wait for your answer: {count}",
-        held="The staff list was imported, except for the rows below. Until you answer, these people may be unable to join or to "
-        "reset a password, and a leaver among them keeps access.",
+        held="The rows below were not imported. Until you answer, these people may be unable to join or to "
+        "reset a password, and a leaver among them keeps access. The import's own report says whether the other rows applied.",
         line="Line {line}",
         accounts="(account: {logins})",
         how_to_answer="To answer, log in with deskraft login and run the scheduled import's command in a terminal. You can also import "
@@ -53,8 +53,8 @@ _WORDS: dict[Language, _Words] = {
     ),
     "ru": _Words(
         held_subject="Строки списка сотрудников ждут вашего ответа: {count}",
-        held="Список сотрудников загружен, кроме строк ниже. Пока вы не ответите, эти люди могут остаться без приглашения и сброса "
-        "пароля, а уволенные среди них сохранят доступ.",
+        held="Строки ниже не загружены. Пока вы не ответите, эти люди могут остаться без приглашения и сброса "
+        "пароля, а уволенные среди них сохранят доступ. Загружены ли остальные строки, сказано в отчёте импорта.",
         line="Строка {line}",
         accounts="(аккаунт: {logins})",
         how_to_answer="Чтобы ответить, войдите командой deskraft login и выполните в терминале команду регулярного импорта. Можно и "

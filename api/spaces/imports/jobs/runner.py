@@ -29,6 +29,7 @@ from deskraft.node.replica import (
 from deskraft.statemachine.accounts.security_log.model import Origin
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.imports.model import (
+    HeldRows,
     ImportBookings,
     ImportCommand,
     Imported,
@@ -239,6 +240,8 @@ class Job:
         await review.check_rows(table, file.batches, self._count)
         await _patiently(review.compare_with_archive)
         await review.finish()
+        if not self._dry_run:
+            await self._store_held_rows(review.held_despite_errors)
         if review.errors and self._added + self._changed + self._left:
             first = first_lines(review.errors)[0]
             detail = f"After a concurrent change, line {first.line} was rejected: {first.detail}."
@@ -260,12 +263,16 @@ class Job:
             if not await self._apply_part(review, part):
                 return False
         # The held rows come last, so that no doubt about an address ends before its answer is applied.
-        if review.held is not None:
-            command = ImportPeople(people=(), held=review.held)
-            outcome = await _patiently(partial(self._execute, command, next(self._keys)))
-            if not outcome.ok:
-                raise ApiError(outcome.code)
+        await self._store_held_rows(review.held)
         return True
+
+    async def _store_held_rows(self, held: HeldRows | None) -> None:
+        if held is None:
+            return
+        command = ImportPeople(people=(), held=held)
+        outcome = await _patiently(partial(self._execute, command, next(self._keys)))
+        if not outcome.ok:
+            raise ApiError(outcome.code)
 
     async def _apply_part(self, review: Review, entries: list[Entry]) -> bool:
         """Apply one part, and return False if the validation is stale. A row that became invalid after validation, for example

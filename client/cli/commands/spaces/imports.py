@@ -163,15 +163,18 @@ def import_(
                 return refused
             raise
 
-    # A terminal asks first, so that the administrators are not told of questions that are answered at once.
+    # A terminal asks first, so that the administrators are not told of questions that are answered at once,
+    # and so that no account or seat is created on a wrong assumption.
     asked: set[str] = set()
-    while hold and table_reading.is_interactive():
+    while what in ("people", "seats") and table_reading.is_interactive():
         preview = context.run(partial(work, dry_run=True), explain)
         if table_reading.can_prompt(preview.lines):
             options = table_reading.prompt_for_answers(preview.lines, options)
         elif questions := [line for line in preview.held if line.question and line.question not in asked]:
             options = table_reading.prompt_for_answers(questions, options, may_postpone=True)
             asked.update(line.question for line in questions)
+        elif assumptions := table_reading.assumptions(preview, options):
+            options = table_reading.prompt_for_answers(assumptions, options)
         else:
             break
         options = table_reading.with_saved_answers(options, answers_file)

@@ -130,6 +130,17 @@ def can_prompt(lines: Iterable[LineView]) -> bool:
     return any(line.question for line in lines) and is_interactive()
 
 
+def assumptions(preview: ImportView, options: ReadOptions) -> list[LineView]:
+    """Return the unanswered warnings about which account or seat a row means."""
+    return [
+        line
+        for line in preview.warnings
+        if line.code in ("ambiguous-match", "seats-differ")
+        and line.question
+        and line.question not in options.answers
+    ]
+
+
 def prompt_for_answers(
     lines: Iterable[LineView], options: ReadOptions, *, may_postpone: bool = False
 ) -> ReadOptions:

@@ -1,0 +1,236 @@
+"""Tests the three rules that keep people out of each other's accounts.
+
+A list never reopens an account under another name. A doubt lasts as long as its row waits. Only what can give access stops a list.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from deskraft.client._async_client import Client
+from deskraft.client.cli.commands.spaces import table_reading
+from deskraft.client.errors import Refused
+from deskraft.statemachine.limits import MAX_HELD_ROWS
+from tests.api.test_import_ambiguities import send
+from tests.api.test_staff_list import IDA, MAX, accounts, blocked, id_of, staff, tally
+from tests.api.test_staff_list_held import (
+    UNKNOWN,
+    codes,
+    holding,
+    notices,
+    registers_outside_the_list,
+    without_ids,
+)
+from tests.api.test_staff_list_rules import NEW, administer, night, reset_goes_to, row
+from tests.client.test_cli import Shell
+
+with_and_without_hold = pytest.mark.parametrize("hold", [False, True])
+PREDECESSOR = f"Ida Falk,{IDA}"
+SUCCESSOR = f"Ivo Falk,{IDA}"
+
+
+async def ida_leaves(node):
+    await night(node, row())
+    await night(node)
+
+
+def answer(lines, choice):
+    return {line["question"]: choice for line in lines if line["code"] == "ambiguous-match"}
+
+
+# --- a list never reopens an account under another name ---
+
+
+@with_and_without_hold
+@pytest.mark.parametrize(
+    "newcomer", [row(1, "Ida Horn", NEW), row(1, "Jon Berg"), row(7, "Jon Berg"), row(1, "??? ????")]
+)
+async def test_other_name_on_a_blocked_account_waits_and_the_rest_applies(node, hold, newcomer):
+    await ida_leaves(node)
+    before = accounts(node)["ida"]
+    view = await night(node, newcomer, row(2, "Max Horn", MAX), hold=hold)
+    assert (tally(view)[:3], codes(view["held"])) == ((1, 0, 0), ["ambiguous-match"])
+    assert (accounts(node)["ida"], await notices(node)) == (before, [1])
+
+
+async def test_other_name_on_a_blocked_account_waits_under_rules_version_6(node):
+    node.replica.state.version = 6
+    await ida_leaves(node)
+    view = await night(node, row(name="Ida Horn"), row(2, "Max Horn", MAX))
+    assert (tally(view)[0], blocked(node)) == (1, ["ida"])
+
+
+async def test_leavers_row_does_not_rename_a_blocked_account_for_the_next_list(node):
+    await ida_leaves(node)
+    await night(node, row(name="Ida Horn", status="Terminated"))
+    await night(node, row(name="Ida Horn"))
+    assert (accounts(node)["ida"][0], blocked(node)) == ("Ida Falk", ["ida"])
+
+
+@pytest.mark.parametrize(("cell", "name"), [("yes", "Ida Horn"), ("no", "Ida Falk")])
+async def test_own_export_renames_a_blocked_account_only_if_it_stays_blocked(node, cell, name):
+    await ida_leaves(node)
+    await send(node, "people", f"id,login,display_name,blocked\n{id_of(node, 'ida')},ida,Ida Horn,{cell}")
+    assert (accounts(node)["ida"][0], blocked(node)) == (name, ["ida"])
+
+
+async def test_answer_reopens_the_account_for_that_name_only(node):
+    await ida_leaves(node)
+    jobs = row(name="Ida Horn"), row(2, "Ida Horn")
+    answers = answer((await night(node, jobs[0]))["held"], "same")
+    assert tally(await night(node, *jobs, answers=answers))[:3] == (0, 1, 0)
+    assert blocked(node) == []
+    await night(node)
+    await night(node, row(name="Ida Berg"), answers=answers)
+    assert blocked(node) == ["ida"]
+
+
+@pytest.mark.parametrize("is_blocked_by_hand", [False, True])
+async def test_unblocking_does_not_answer_the_question_about_a_reused_id(node, is_blocked_by_hand):
+    await night(node, row())
+    await (administer(node, "ida", "block") if is_blocked_by_hand else night(node))
+    await night(node, row(name="Ida Horn"))
+    await administer(node, "ida", "unblock")
+    for _ in range(2):
+        assert codes((await night(node, row(name="Ida Horn")))["held"]) == ["ambiguous-match"]
+    assert (accounts(node)["ida"][0], await reset_goes_to(node, IDA)) == ("Ida Falk", None)
+
+
+async def test_reused_id_stays_with_the_successor_when_the_predecessor_is_back(node):
+    await ida_leaves(node)
+    successor = row(1, "Ida Horn", NEW)
+    await night(node, successor, answers=answer((await night(node, successor))["held"], "new"))
+    await night(node, row(), sync=False)
+    await night(node, row(1, "Ida Berg", NEW), sync=False)
+    assert [accounts(node)[login][:2] for login in ("ida", "horn")] == [("Ida Falk", IDA), ("Ida Berg", NEW)]
+
+
+# --- a doubt lasts as long as its row waits ---
+
+
+@pytest.mark.parametrize("answers", [{}, {"left-status-gone": "left"}])
+async def test_old_sheet_does_not_end_a_doubt(node, answers):
+    await holding(node, PREDECESSOR)
+    await holding(node, SUCCESSOR)
+    assert tally(await send(node, "people", f"Name,Email,Team\n{PREDECESSOR},Choir", answers=answers))[1] == 1
+    assert await reset_goes_to(node, IDA) is None
+
+
+async def test_old_sheet_that_returns_an_address_to_its_earlier_holder_passes_on_the_doubt(node):
+    await night(node, row())
+    await night(node, row(address=NEW))
+    await night(node, row(address=NEW), row(2, "Ivo Falk", status=UNKNOWN), hold=True)
+    await night(node, row(), sync=False)
+    assert (accounts(node)["ida"][1], await reset_goes_to(node, IDA)) == (IDA, None)
+
+
+@with_and_without_hold
+async def test_unblocking_does_not_end_a_doubt(node, hold):
+    await holding(node, PREDECESSOR)
+    await holding(node)
+    await holding(node, SUCCESSOR, hold=hold)
+    await administer(node, "ida", "unblock")
+    assert await reset_goes_to(node, IDA) is None
+
+
+@pytest.mark.parametrize(("sync", "hold"), [(True, True), (True, False), (False, True)])
+async def test_corrected_typo_ends_the_doubt_about_an_unlisted_account(node, sync, hold):
+    await registers_outside_the_list(node)
+    await holding(node, f"Max Horn,{IDA}", sync=sync)
+    assert await reset_goes_to(node, IDA) is None
+    await holding(node, f"Max Horn,{MAX}", sync=sync, hold=hold)
+    assert await reset_goes_to(node, IDA) == "ida"
+
+
+async def test_refused_list_stores_its_doubts_once_and_ends_none(node):
+    await holding(node, PREDECESSOR, f"Max Horn,{MAX}")
+    await holding(node, PREDECESSOR, f"Mia Horn,{MAX}")
+    before = accounts(node)
+    short = f"{staff(1)}{SUCCESSOR}\nMax Horn,{MAX}\n"
+    await send(node, "people", short, sync=True, hold=True, dry=True)
+    await send(node, "people", short, sync=True)
+    assert await reset_goes_to(node, IDA) == "ida"
+    for _ in range(2):
+        assert codes((await send(node, "people", short, sync=True, hold=True))["lines"]) == ["many-leavers"]
+    assert [await reset_goes_to(node, address) for address in (IDA, MAX)] == [None, None]
+    assert (accounts(node), await notices(node)) == (before, [1, 2])
+
+
+async def test_refused_job_stores_its_doubts_except_in_a_dry_run(node):
+    await holding(node, PREDECESSOR)
+    table = f"{staff(*range(10, 220))}{SUCCESSOR}\n"
+    async with Client(str(node.client.make_url("")), token=node.importer) as client:
+        await client.import_table("people", table, sync=True, hold=True, atomic=False, dry_run=True)
+        assert await reset_goes_to(node, IDA) == "ida"
+        with pytest.raises(Refused):
+            await client.import_table("people", table, sync=True, hold=True, atomic=False)
+    assert (await reset_goes_to(node, IDA), await notices(node)) == (None, [1])
+
+
+@pytest.mark.parametrize(("address", "stored"), [("", 1), (IDA, MAX_HELD_ROWS)])
+async def test_list_with_too_many_held_rows_stores_the_doubts_that_fit(node, address, stored):
+    await night(node, row())
+    rows = [row(f"E{number}", f"P {number}", address, status=UNKNOWN) for number in range(MAX_HELD_ROWS + 9)]
+    assert "too-many-held" in codes((await night(node, *rows, row(2, "Ivo Falk"), hold=True))["lines"])
+    assert (len(node.replica.state.held_rows.by_key), await reset_goes_to(node, IDA)) == (stored, None)
+
+
+async def test_name_of_question_marks_does_not_equal_itself(node):
+    damaged = f"??? ????,{IDA}"
+    await holding(node, damaged)
+    view = await holding(node, damaged, hold=False)
+    assert (tally(view)[:3], "ambiguous-match" in codes(view["warnings"])) == ((0, 0, 0), True)
+    assert codes((await holding(node, damaged))["held"]) == ["ambiguous-match"]
+    assert await reset_goes_to(node, IDA) is None
+
+
+# --- only what can give access stops a list ---
+
+
+async def test_leaver_beside_a_newcomer_with_her_surname_is_only_a_warning(node):
+    await holding(node, PREDECESSOR, f"Max Horn,{MAX}")
+    newcomer = f"Zoe Falk,{NEW}"
+    warnings = (await holding(node, newcomer, hold=False, dry=True))["warnings"]
+    assert [line["choices"] for line in warnings] == [["new", "same"]]
+    married = await holding(node, newcomer, hold=False, dry=True, answers=answer(warnings, "same"))
+    assert tally(married)[:3] == (0, 1, 1)
+    view = await holding(node, newcomer, hold=False)
+    assert (tally(view)[:3], view["warnings"], blocked(node)) == ((1, 0, 2), warnings, ["ida", "max"])
+
+
+@pytest.mark.parametrize("name", ["Ida Horn", "Jon Berg"])
+async def test_table_of_logins_and_names_renames_with_a_warning(node, name):
+    await send(node, "people", "login,name\nida,Ida Falk")
+    table = f"login,name\nida,{name}"
+    held = (await send(node, "people", table, hold=True, dry=True))["held"]
+    assert tally(await send(node, "people", table, dry=True, answers=answer(held, "new")))[:2] == (1, 0)
+    view = await send(node, "people", table)
+    assert ([line["choices"] for line in view["warnings"]], accounts(node)["ida"][0]) == (
+        [["same", "new"]],
+        name,
+    )
+
+
+@pytest.mark.parametrize("rows", [f"ida,Ida Horn,{NEW}", "ida,Jon Berg,\nfalk,Ida Falk,"])
+async def test_login_does_not_rename_with_a_new_address_or_beside_its_owners_row(node, rows):
+    await holding(node, PREDECESSOR)
+    assert "ambiguous-match" in codes((await send(node, "people", f"login,name,email\n{rows}"))["lines"])
+
+
+async def test_login_does_not_rename_an_account_in_doubt(node):
+    await holding(node, PREDECESSOR)
+    await holding(node, SUCCESSOR)
+    assert codes((await send(node, "people", "login,name\nida,Ivo Falk"))["lines"]) == ["ambiguous-match"]
+
+
+async def test_terminal_asks_before_the_import_assumes_an_answer(node, tmp_path, monkeypatch):
+    await holding(node, PREDECESSOR)
+    (tmp_path / "staff.csv").write_text(without_ids(f"Ida Horn,{NEW}"))
+    monkeypatch.setattr(table_reading, "is_interactive", lambda: True)
+    monkeypatch.setattr(table_reading.click, "prompt", lambda *_, **__: "same")
+    monkeypatch.setenv("DESKRAFT_TOKEN", node.importer)
+    shell = Shell(tmp_path, str(node.client.make_url("")))
+    result = await asyncio.to_thread(shell, "import", "people", f"{tmp_path}/staff.csv", "--sync")
+    assert (result.exit_code, accounts(node)["ida"]) == (0, ("Ida Horn", NEW, (), False)), result.output
