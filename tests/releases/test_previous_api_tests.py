@@ -85,17 +85,22 @@ def _name_of(case: ElementTree.Element) -> str:
     return "::".join(filter(None, (case.get("classname"), case.get("name")))).removeprefix("tests.api.")
 
 
+def is_explained(name: str) -> bool:
+    """Return whether differences.toml lets this test, or this case of it, fail."""
+    test, _, case = name.partition("[")
+    return test in EXPLAINED and DIFFERENCES["corrected"].get(test, {}).get("cases", "") in case
+
+
 @pytest.mark.release
 @pytest.mark.timeout(3600)
 def test_previous_release_api_tests_pass_or_have_recorded_reason(tmp_path: Path) -> None:
     version, commit = previous_release()
     assert DIFFERENCES["release"] == version, "empty the tables of differences.toml, and name the new release"
-    failures = {
-        name.partition("[")[0]: message for name, message in failures_of(version, commit, tmp_path).items()
-    }
-    unexplained = [f"{name}: {message[:200]}" for name, message in failures.items() if name not in EXPLAINED]
+    failures = failures_of(version, commit, tmp_path)
+    unexplained = [f"{name}: {message[:200]}" for name, message in failures.items() if not is_explained(name)]
     assert not unexplained, "fix these, or give the reason in differences.toml:\n" + "\n".join(unexplained)
-    assert not EXPLAINED - failures.keys(), "these tests pass: remove them from differences.toml"
+    failed_tests = {name.partition("[")[0] for name in failures}
+    assert not EXPLAINED - failed_tests, "these tests pass: remove them from differences.toml"
 
 
 def test_no_difference_waives_a_whole_module() -> None:
