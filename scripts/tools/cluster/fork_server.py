@@ -6,7 +6,6 @@ It runs as a script, also in the environment of an earlier release, so it import
 from __future__ import annotations
 
 import ctypes
-import functools
 import gc
 import importlib
 import json
@@ -60,10 +59,8 @@ def _fill_caches() -> None:
     _module("timezone_data").prefer_newer_timezone_data()
     _module("api.core.zone_offsets").offsets_of(_module("api.core.local_time").zone_of("Europe/Moscow"))
     importlib.import_module("zxcvbn").zxcvbn("a pass phrase of 2030")
-    versions = _module("statemachine.versions")
-    versions.get_type_hints = functools.cache(versions.get_type_hints)
     for record in _module("statemachine.record").Record.__subclasses__():
-        versions.get_type_hints(record)
+        _module("statemachine.record_types").annotations_of(record)
 
 
 def prepare(*, is_release: bool) -> None:
