@@ -61,7 +61,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     for id_, url in client.member_urls(cluster).items():
         if id_ not in statuses:
             faults.append(
-                f"{id_} does not answer: {reported[url] if isinstance(reported[url], str) else 'a different member is running at that address'}"
+                f"{id_} does not answer: {reported[url] if isinstance(reported[url], str) else 'a different node is running at that address'}"
             )
     if not statuses:
         return Compared(cluster.cluster, 0, {}, faults)
@@ -83,7 +83,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     if len(set(digests.values())) > 1:
         first = await _first_difference(client, {id_: servers[id_] for id_ in digests}, compared_index)
         faults.append(
-            f"members differ at entry {compared_index}" + (f", and first at entry {first}" if first else "")
+            f"nodes differ at entry {compared_index}" + (f", and first at entry {first}" if first else "")
         )
     return Compared(cluster.cluster, compared_index, digests, faults)
 

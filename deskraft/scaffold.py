@@ -27,13 +27,13 @@ _TEMPLATE = Template("""\
 # The same file goes to every host. Relative paths count from its folder. All keys: docs/reference/configuration.md.
 cluster: $name  # cannot be changed later
 
-# The first members; change them later with `deskraft cluster add`, `remove` and `move`, run in this folder.
-# raft is for the other members, api for clients. Behind NAT add bind: {raft: "0.0.0.0:7001", api: "0.0.0.0:8001"}.
+# The first nodes; change them later with `deskraft cluster add`, `remove` and `move`, run in this folder.
+# raft is for the other nodes, api for clients. Behind NAT add bind: {raft: "0.0.0.0:7001", api: "0.0.0.0:8001"}.
 nodes:
 $nodes
 
 data_dir: /var/lib/deskraft  # each node uses data_dir/<id>
-secret_file: secret          # authenticates members and signs tokens
+secret_file: secret          # authenticates nodes and signs tokens
 
 # {id} is the id of the node. Browsers do not trust the private authority: use a proxy, or a public certificate for tls.
 tls: {cert_file: "certs/{id}.pem", key_file: "certs/{id}.key"}
@@ -144,7 +144,7 @@ def write_registration(path: Path, registration: str, domains: Sequence[str]) ->
         context.fail(f"these options would produce an invalid {error}")
     except OSError as error:
         context.fail(str(error))
-    terminal.echo(f"Wrote the registration rule to {path}. Copy that file to every member.", err=True)
+    terminal.echo(f"Wrote the registration rule to {path}. Copy that file to every node.", err=True)
 
 
 def _with_registration(text: str, registration: str, domains: Sequence[str]) -> str:

@@ -95,4 +95,4 @@ class AdminRequests:
             if leader_id is not None and (leader_id == to if to else leader_id != before):
                 return leader_id
             await asyncio.sleep(PAUSE_SECONDS / 5)
-        raise UnavailableError("the leader stepped down, and no other member has taken over yet")
+        raise UnavailableError("the leader stepped down, and no other node has taken over yet")

@@ -85,6 +85,6 @@ def advice(step: Step) -> str:
     if not step.can_be_skipped:
         return f"This part of an entry cannot be skipped: install a release that fixes the bug ({RUNBOOK})"
     return (
-        "If every node stops here, stop them all and run, with one --from for each member's folder: "
+        "If every node stops here, stop them all and run, with one --from for each node's folder: "
         f"deskraft cluster recover --from DIR --config cluster.yml {skip_options([step])} ({RUNBOOK})"
     )

@@ -65,7 +65,7 @@ async def give_up(context: RequestContext, body: GiveUpSegmentBody) -> web.Respo
     elif segment not in replica.state.archive.lost:
         raise ApiError(
             "segment-not-lost",
-            f"{name_of(segment)} is intact on {context.services.node_id}. Other members fetch it from there.",
+            f"{name_of(segment)} is intact on {context.services.node_id}. Other nodes fetch it from there.",
         )
     lost = replica.state.archive.lost[segment]
     return json_response(GivenUpSegmentView(segment, name_of(segment), lost.count), context.index)
@@ -84,7 +84,7 @@ async def _has_no_intact_copy(context: RequestContext, body: GiveUpSegmentBody) 
             if pending and not body.force:
                 raise ApiError(
                     "segment-not-lost",
-                    f"Unreachable members may have an intact copy: {names}. Start them, or repeat with force.",
+                    f"Unreachable nodes may have an intact copy: {names}. Start them, or repeat with force.",
                 )
             return True
         if context.remaining_seconds() < POLL_SECONDS + COMMIT_SECONDS:

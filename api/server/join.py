@@ -103,7 +103,7 @@ async def join_of(config: Config, node_id: str, data_dir: Path) -> Join | None:
     if file is None:
         raise JoinError(
             EXIT_USAGE,
-            f"{config.source.name}: nodes: there is no {node_id}; known: {', '.join(config.nodes)}. A later member "
+            f"{config.source.name}: nodes: there is no {node_id}; known: {', '.join(config.nodes)}. A later node "
             f"needs {file_name(node_id)} beside it, from the folder that deskraft cluster add or replace writes",
         )
     return Join(file.servers, node_id, file.address, data_dir, config.secret_file, not file.learner, config)
@@ -139,7 +139,7 @@ async def config_of(join: Join) -> Config:
     else:
         cluster, membership = identity.cluster, identity.birth
     if join.file is not None and join.file.cluster != cluster:
-        text = f"--config is for the cluster {join.file.cluster!r}; this member belongs to {cluster!r}"
+        text = f"--config is for the cluster {join.file.cluster!r}; this node belongs to {cluster!r}"
         raise JoinError(EXIT_USAGE, text)
     own_node = (join.node_id, join.address)
     try:
@@ -258,7 +258,7 @@ def _names(record: ClusterStatus, join: Join) -> bool:
     if (member.raft, member.api) != (join.address.raft, join.address.api):
         raise JoinError(
             EXIT_USAGE,
-            f"{join.node_id} is a member at {member.raft} (peers) and {member.api} (API): start it with "
+            f"{join.node_id} is registered at {member.raft} (peers) and {member.api} (API): start it with "
             "these addresses, or change them with deskraft cluster move",
         )
     if member.incarnation:
@@ -269,7 +269,7 @@ def _names(record: ClusterStatus, join: Join) -> bool:
 
 def _how_to_add(join: Join) -> str:
     return (
-        f"the cluster has no member {join.node_id}: add it first, with deskraft cluster add {join.node_id} "
+        f"the cluster has no node {join.node_id}: add it first, with deskraft cluster add {join.node_id} "
         f"--raft {join.address.raft} --api {join.address.api} --server {','.join(join.servers)}"
     )
 
@@ -306,6 +306,8 @@ async def _request(session: aiohttp.ClientSession, url: str) -> ClusterStatus | 
     try:
         timeout = aiohttp.ClientTimeout(total=REQUEST_SECONDS)
         async with session.get(f"{url}/api/v1/cluster", timeout=timeout, allow_redirects=False) as response:
+            if response.status == 421 and url.startswith("http://"):
+                return f"it accepts only HTTPS: use https://{url.removeprefix('http://')}"
             if response.status != 200:
                 return f"status {response.status}"
             body = bytearray()

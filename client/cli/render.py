@@ -218,7 +218,7 @@ def warnings(views: Sequence[NodeView]) -> list[str]:
         if member.id == status.node_id
     } - {""}
     if len(releases) > 1:
-        messages.append(f"members run different releases ({', '.join(sorted(releases))}): finish the upgrade")
+        messages.append(f"nodes run different releases ({', '.join(sorted(releases))}): finish the upgrade")
     return messages
 
 

@@ -110,8 +110,8 @@ def init(
         next_steps = scaffold.write_folders(config_path, config)
     else:
         next_steps = (
-            f"{path} is ready. Copy it to every member, readable only by the node's account (mode 0600). "
-            "If the members are running, then run: deskraft cluster reload"
+            f"{path} is ready. Copy it to every node, readable only by the node's account (mode 0600). "
+            "If the nodes are running, then run: deskraft cluster reload"
         )
     terminal.echo(next_steps, err=True)
     if registration is None and not (config.bootstrap and config.bootstrap.registration):

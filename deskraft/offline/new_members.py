@@ -41,7 +41,7 @@ class NewMembers:
             raise click.UsageError("--host requires --out, and cannot be combined with --members listed")
         self._hosts = {id_: host for id_, _, host in (text.partition("=") for text in hosts)}
         if len(self._hosts) < len(hosts) or not all(self._hosts.values()):
-            raise click.UsageError("--host takes ID=HOST, such as n1=10.0.1.1, once for each member")
+            raise click.UsageError("--host takes ID=HOST, such as n1=10.0.1.1, once for each node")
         self._source = "stored" if hosts else members
         self._out = out
         # With `out`, the data directories are made under a temporary name, and then moved into the members' folders.
@@ -56,13 +56,13 @@ class NewMembers:
         if self._source != "stored":
             return self._config.nodes
         if unknown := sorted(self._hosts.keys() - stored.by_id.keys()):
-            context.fail(f"--host: there is no member {unknown[0]}; known: {', '.join(stored.by_id)}")
+            context.fail(f"--host: there is no node {unknown[0]}; known: {', '.join(stored.by_id)}")
         try:
             nodes = {id_: self._at_new_host(id_, stored) for id_ in stored.by_id}
         except ConfigValueError as error:
             context.fail(f"--host: {error.text}")
         if len({address for node in nodes.values() for address in (node.raft, node.api)}) < 2 * len(nodes):
-            context.fail("--host: two members would have the same address")
+            context.fail("--host: two nodes would have the same address")
         return nodes
 
     def _at_new_host(self, node_id: str, stored: Configuration) -> NodeAddress:
@@ -114,7 +114,7 @@ class NewMembers:
         if faults:
             members = ", ".join(f"{member.id} ({member.api})" for member in self._stored.members)
             raise StorageError(
-                f"cluster.yml {', and '.join(faults)}. Nothing was changed. The cluster's last members are {members}: "
+                f"cluster.yml {', and '.join(faults)}. Nothing was changed. The cluster's last nodes are {members}: "
                 "to create these, repeat with --members stored --out members. Otherwise correct nodes in cluster.yml, "
                 "or confirm that list with --members listed"
             )
@@ -130,7 +130,7 @@ class NewMembers:
                 change = "; new"
             elif old.id in moved:
                 change = f"; was at {old.raft} and {old.api}"
-            yield f"MEMBER: {member.id} at {member.raft} (peers) and {member.api} (API){role}{change}"
+            yield f"NODE: {member.id} at {member.raft} (peers) and {member.api} (API){role}{change}"
         if left_out := sorted(self._stored.by_id.keys() - self._config.nodes.keys()):
             yield f"LEFT OUT: {', '.join(left_out)}, because cluster.yml does not list them. --members stored keeps them."
 
@@ -145,7 +145,7 @@ class NewMembers:
             directories = [str(config.data_dir / id_) for id_ in sorted(config.nodes)]
             return {"members": sorted(config.nodes), "directories": directories}, [
                 *(f"created {directory}" for directory in directories),
-                "Copy each data folder to its machine and start the nodes. A member with a new address also needs "
+                "Copy each data folder to its machine and start the nodes. A node with a new address also needs "
                 "it in its certificate and its ID.join.yml, if it has them.",
             ]
         directories = []
@@ -167,7 +167,7 @@ class NewMembers:
             shutil.rmtree(config.data_dir, ignore_errors=True)
         lines += [
             HOW_TO_START,
-            f"Then delete {out}/*/*.data here: it holds all users' data, and no member may start from it a second time.",
+            f"Then delete {out}/*/*.data here: it holds all users' data, and no node may start from it a second time.",
         ]
         folders = [str(out / id_) for id_ in sorted(config.nodes)]
         return {"members": sorted(config.nodes), "directories": directories, "folders": folders}, lines

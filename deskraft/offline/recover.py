@@ -210,7 +210,7 @@ def _describe_effects(survivor: Survivor) -> str:
             "Repeat any block, demotion or erasure that may have been lost."
         )
     lines += [
-        f"MISSING: segment {number} of the archive. Booking will work; history, backups and new members will not, until you "
+        f"MISSING: segment {number} of the archive. Booking will work; history, backups and new nodes will not, until you "
         f"supply an intact copy of the file or run: deskraft cluster give-up-segment {number}"
         for number in survivor.missing_segments
     ]

@@ -55,7 +55,7 @@ def name_of(segment: int) -> str:
 def last_resort(segment: int) -> str:
     """Return advice for the operator on a damaged segment that no member can repair."""
     return (
-        "If no member has an intact copy, take the file from a backup, or give its bookings up: "
+        "If no node has an intact copy, take the file from a backup, or give its bookings up: "
         f"deskraft cluster give-up-segment {segment}"
     )
 

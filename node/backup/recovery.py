@@ -169,7 +169,7 @@ def best_survivor(
     compare(intact := [report for report in examined if report.proved])
     if not all(report.proved for report in intact):
         raise UnfitError(
-            "these members contradict each other: choose one of them, pass only its folder, and move the others out of data_dir",
+            "these nodes contradict each other: choose one of them, pass only its folder, and move the others out of data_dir",
             examined,
         )
     if best.state.index == 0:
@@ -296,7 +296,7 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
         sync_directory_of(config.data_dir)
     except OSError as error:  # A member's folder may be a mount point, which cannot be renamed.
         raise StorageError(
-            f"{error.filename} cannot be renamed ({error.strerror}). The folders of the new members are "
+            f"{error.filename} cannot be renamed ({error.strerror}). The folders of the new nodes are "
             f"complete: {config.data_dir}/*.new-{suffix}. Move the old files away, then move the content of "
             "each new folder into place"
         ) from None

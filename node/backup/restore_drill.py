@@ -47,7 +47,7 @@ def drill(path: Path, key: RecoveryKey) -> Examined:
         OutcomeUnknownError,
         OverloadedError,
     ) as error:
-        examined.faults.append(f"the restored member does not work: {error}")
+        examined.faults.append(f"the restored node does not work: {error}")
     else:
         examined.notes.append(f"restored, started, read and written to in {time.monotonic() - began:.1f} s")
     return examined

@@ -211,7 +211,7 @@ def compare(examined: list[Examined]) -> None:
         elif first.digest == second.digest and first.state_hash != second.state_hash:
             second.faults.append(
                 f"its rows differ from those of {first.subject} after the same entries: one of them has a wrong "
-                "state. Compare with a third member"
+                "state. Compare with a third node"
             )
 
 
@@ -268,7 +268,7 @@ def _examine_archive(
         except segments.DamagedSegmentError as error:
             if (copy := _intact_copy(others, view, number)) is None:
                 damage.append(
-                    f"{error}: a running member fetches it from the others. {segments.last_resort(number)}"
+                    f"{error}: a running node fetches it from the others. {segments.last_resort(number)}"
                 )
                 unreadable += len(view.span(number))
                 folders.append(None)

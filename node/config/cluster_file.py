@@ -310,16 +310,16 @@ def _refuse_voters(key: str, count: int) -> None:
     if count in VOTERS_ALLOWED:
         return
     if count == 0:
-        raise ConfigValueError(key, "no members; use 3 or 5")
+        raise ConfigValueError(key, "no nodes; use 3 or 5")
     if count == 1:
-        raise ConfigValueError(key, "1 member survives no failure; use 3 or 5")
+        raise ConfigValueError(key, "1 node survives no failure; use 3 or 5")
     if count % 2 == 0:
         raise ConfigValueError(
             key,
-            f"{count} members: an even number survives no more failures than {count - 1}; use 3 or 5",
+            f"{count} nodes: an even number survives no more failures than {count - 1}; use 3 or 5",
         )
     raise ConfigValueError(
-        key, f"{count} members: every write would wait for more of them than it needs to; use 3 or 5"
+        key, f"{count} nodes: every write would wait for more of them than it needs to; use 3 or 5"
     )
 
 
@@ -355,7 +355,7 @@ def _host(key: str, text: str, *, to_listen: bool) -> str:
     if ip.is_multicast or (ip.is_unspecified and not to_listen):
         raise ConfigValueError(
             key,
-            f"{ip} cannot be dialled by the other members; give one address of this machine, and use bind to listen on all of them",
+            f"{ip} cannot be dialled by the other nodes; give one address of this machine, and use bind to listen on all of them",
         )
     return str(ip)
 

@@ -287,7 +287,7 @@ def restore_cluster(
     for folder in folders.values():
         if holds_files(folder):
             raise StorageError(
-                f"{folder} is not empty: a restore creates new members and never overwrites existing data"
+                f"{folder} is not empty: a restore creates new nodes and never overwrites existing data"
             )
     detail = f"from a backup of {head.made_at:%Y-%m-%d %H:%M:%S} UTC"
     access = access_in(state)

@@ -68,7 +68,7 @@ class DiskSpace:
         if self.low and not was_low:
             self._alarm(
                 f"the disk has {measured.free_bytes >> 20} MiB left, less than the reserve of {self.reserve_bytes >> 20}: free some space; when "
-                "fewer than a quorum of the members have their reserve, the cluster refuses writes that add data"
+                "fewer than a quorum of the nodes have their reserve, the cluster refuses writes that add data"
             )
 
     @property
@@ -97,7 +97,7 @@ class DiskSpace:
             return ""
         why = (
             f"the disk has {self.free_bytes >> 20} MiB left, and {what} waits until there are {required_bytes >> 20}: free some space "
-            "before the journal fills the rest and this member stops"
+            "before the journal fills the rest and this node stops"
         )
         now = self._monotonic()
         if now >= self._warned_at.get(what, float("-inf")) + WARN_AGAIN_SECONDS:

@@ -41,7 +41,7 @@ class ReadOnlyDisk:
         except BlockingIOError:
             self.close()
             raise StorageError(
-                f"{path} is in use by a running member: stop it first, or verify it online: deskraft cluster verify"
+                f"{path} is in use by a running node: stop it first, or verify it online: deskraft cluster verify"
             ) from None
         except PermissionError:
             raise StorageError(f"{path} cannot be read by this user") from None

@@ -136,7 +136,7 @@ def _for_members(files: TlsConfig, host: str) -> Certificate:
     server.num_tickets = 0  # Disable session resumption, so that every link does a full handshake.
     certificate = Certificate("peer_tls", server, client, ends_at, files.mode == "require")
     if why := _refused_because(server, client, host):
-        text = f"the other members refuse it: {why}"
+        text = f"the other nodes refuse it: {why}"
         if certificate.required:
             raise ConfigValueError("peer_tls.cert_file", text)
         log.warning("peer_tls.cert_file: %s; until it is renewed this node's links are unencrypted", text)

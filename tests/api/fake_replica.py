@@ -205,7 +205,7 @@ class FakeReplica:
         await self._obstruct()
         target = to or next(each for each in self.configuration.voters if each != self.leader_id)
         if target not in self.configuration.by_id:
-            raise ChangeRefusedError("unknown-member", f"the cluster has no member {target}")
+            raise ChangeRefusedError("unknown-member", f"the cluster has no node {target}")
         self.leader_id = target
         return target
 

@@ -20,7 +20,7 @@ from deskraft.node.config.join_file import JoinFile
 from deskraft.node.raft.membership import Configuration, ConfigurationAt, MemberEntry
 from tests.api.conftest import CHEAP, CONFIG, SECRET, SECRET_LINE
 from tests.api.fake_replica import FakeReplica
-from tests.client.fake import free_url
+from tests.client.fake import fake_node, free_url, problem
 
 RAFT, API = "127.0.0.1:7004", "127.0.0.1:8004"
 INCARNATION = "0" * 32
@@ -106,7 +106,7 @@ async def test_joining_before_node_is_added_to_cluster_prints_command_that_adds_
     code, text = await refused(join)
     assert code == EXIT_USAGE
     assert text == (
-        "the cluster has no member n4: add it first, with deskraft cluster add n4 "
+        "the cluster has no node n4: add it first, with deskraft cluster add n4 "
         f"--raft {RAFT} --api {API} --server {join.servers[0]}"
     )
 
@@ -114,7 +114,10 @@ async def test_joining_before_node_is_added_to_cluster_prints_command_that_adds_
 async def test_join_with_addresses_other_than_registered_fails(join: Join, replica: FakeReplica) -> None:
     add(replica, api="127.0.0.1:9004")
     code, text = await refused(join)
-    assert (code, f"n4 is a member at {RAFT} (peers) and 127.0.0.1:9004 (API)" in text) == (EXIT_USAGE, True)
+    assert (code, f"n4 is registered at {RAFT} (peers) and 127.0.0.1:9004 (API)" in text) == (
+        EXIT_USAGE,
+        True,
+    )
 
 
 async def test_join_fails_if_member_is_registered_with_another_disk(join: Join, replica: FakeReplica) -> None:
@@ -244,3 +247,10 @@ async def test_later_member_with_data_needs_no_join_file_unless_it_could_bootstr
 async def test_join_with_another_secret_names_secret_file(join: Join, tmp_path: Path) -> None:
     _write_secret(tmp_path, "x" * 48)
     assert "does not accept this node's secret file" in (await refused(join))[1]
+
+
+async def test_join_through_http_names_the_missing_https(join):
+    async with fake_node() as node:
+        node.on("GET /api/v1/cluster", problem(421, "https-only"))
+        _, text = await refused(replace(join, servers=(node.url,)))
+    assert f"use {node.url.replace('http:', 'https:')}" in text

@@ -170,7 +170,7 @@ async def test_invalid_membership_changes_are_rejected(node: Node) -> None:
         (ChangeRefusedError("change-pending", "entry 7 is not applied yet"), 409, "change-pending", "1"),
         (ChangeRefusedError("not-caught-up", "n4 is 70 entries behind"), 409, "not-caught-up", "1"),
         (ChangeRefusedError("would-lose-quorum", "n2 is not reachable"), 409, "would-lose-quorum", None),
-        (ChangeRefusedError("unknown-member", "the cluster has no member n2"), 404, "unknown-member", None),
+        (ChangeRefusedError("unknown-member", "the cluster has no node n2"), 404, "unknown-member", None),
         (ChangeRefusedError("phase-of-the-moon", "not today"), 409, "change-refused", None),
         (ChangeRefusedError("not-leader", "n3 leads"), 503, "unavailable", "1"),
         (UnavailableError("leadership is being handed over"), 503, "unavailable", "1"),

@@ -88,7 +88,7 @@ def test_backup_is_written_to_stdout(deskraft: Shell, node: FakeNode, tmp_path: 
 def test_cluster_verify_and_receipt_compare_digests(deskraft: Shell, node: FakeNode) -> None:
     node.on("GET /api/v1/cluster/receipts/9", ok(RECEIPT))
     result = deskraft("cluster", "verify")
-    assert result.exit_code == 0 and "PROVED: all 1 members" in result.stdout
+    assert result.exit_code == 0 and "PROVED: all 1 nodes" in result.stdout
     assert deskraft("cluster", "receipt", "9", "00ff").exit_code == 0
     result = deskraft("cluster", "receipt", "9", "00fe", "--json")
     assert result.exit_code == 1

@@ -378,7 +378,7 @@ def test_node_startup_error_is_one_line_with_exit_code_2(tmp_path: Path) -> None
     secret.write_text("s" * 40)
     secret.chmod(0o600)
     unknown = (
-        "cluster.yml: nodes: there is no n9; known: n1, n2, n3. A later member needs n9.join.yml beside it, "
+        "cluster.yml: nodes: there is no n9; known: n1, n2, n3. A later node needs n9.join.yml beside it, "
         "from the folder that deskraft cluster add or replace writes"
     )
     expected.append(("--id", "n9", unknown))

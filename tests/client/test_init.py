@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 import pytest
@@ -35,6 +36,20 @@ def test_nodes_accept_files_generated_by_init(tmp_path: Path, hosts: str) -> Non
     (key,) = Keyring.load(config.secret_file).backup_keys
     assert key.line == RecoveryKey.from_text(made.stdout).backup_key.line
     assert (folder / "environment").stat().st_mode & 0o777 == 0o600
+
+
+def test_init_prints_the_lines_that_set_servers_and_authority(tmp_path):
+    folder = tmp_path / "my cluster"
+    lines = [
+        shlex.split(line) for line in init(folder, THREE).stderr.splitlines() if line.startswith("  export")
+    ]
+    assert lines == [
+        [
+            "export",
+            "DESKRAFT_SERVER=https://10.0.0.1:8001,https://[2001:db8::2]:8001,https://c.example.org:8001",
+        ],
+        ["export", f"SSL_CERT_FILE={folder}/certs/ca.pem"],
+    ]
 
 
 def test_init_writes_folder_for_each_host_without_other_keys(tmp_path: Path) -> None:

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from deskraft.demo import launcher
-from tests.client.fake import cluster, free_url, ok, problem
+from tests.client.fake import cluster, free_url, ok, problem, tokens
 from tests.client.test_cli import shell
 
 __all__ = ["shell"]
@@ -19,6 +19,16 @@ def test_check_fails_without_a_spare_node_and_plain_status_does_not(shell):
     result = shell("cluster", "status")
     assert (result.exit_code, "deskraft cluster add" in result.stdout) == (0, True)
     assert shell("cluster", "status", "--check", "--watch").exit_code == 2
+
+
+def test_status_renews_an_expired_session_to_see_votes_and_disks(shell, node):
+    node.on("POST /api/v1/auth/login", tokens("one", expires_in=0))
+    node.on("POST /api/v1/auth/refresh", tokens("two"))
+    shell("login", "admin")
+    shell("cluster", "status")
+    assert "Bearer access-two" in {
+        seen.headers.get("authorization") for seen in node.asked("GET /api/v1/cluster")
+    }
 
 
 def test_state_is_unknown_if_no_node_answers(shell):

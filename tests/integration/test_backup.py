@@ -230,7 +230,7 @@ async def test_verify_checks_running_nodes_and_data_directories(tmp_path: Path) 
             index, digest = client.last_receipt
         await cluster.wait_until_equal()
         code, output = await deskraft(cluster, "cluster", "verify", home=home)
-        assert code == 0 and "PROVED: all 3 members" in output, output
+        assert code == 0 and "PROVED: all 3 nodes" in output, output
         code, output = await deskraft(cluster, "cluster", "receipt", str(index), digest, home=home)
         assert code == 0, output
         code, output = await deskraft(cluster, "cluster", "receipt", str(index), "0" * 32, home=home)
@@ -238,7 +238,7 @@ async def test_verify_checks_running_nodes_and_data_directories(tmp_path: Path) 
         code, output = await deskraft(
             cluster, "cluster", "verify", "--data-dir", str(tmp_path / "data"), home=home
         )
-        assert code == 1 and output.count("in use by a running member") == 3, output
+        assert code == 1 and output.count("in use by a running node") == 3, output
 
         await cluster["n3"].terminate()
         code, output = await deskraft(cluster, "cluster", "verify", home=home)

@@ -59,4 +59,4 @@ async def test_config_check_flag_works_while_node_is_running(tmp_path: Path) -> 
         status, response = await check("--check")
         assert status == 0 and "are valid for n1" in response, response
         status, response = await check("--check", "--data-dir", str(cluster["n2"].data_dir))
-        assert status == 2 and "belongs to member n2" in response, response
+        assert status == 2 and "belongs to node n2" in response, response

@@ -350,7 +350,7 @@ async def test_invalid_membership_changes_are_refused(tmp_path: Path) -> None:
         status, response = await stranger.refuses_to_start()
         assert status == 2
         assert (
-            f"the cluster has no member n4: add it first, with deskraft cluster add n4 --raft {stranger.raft}"
+            f"the cluster has no node n4: add it first, with deskraft cluster add n4 --raft {stranger.raft}"
             in response
         )
         before = (await record(cluster)).configuration_index
@@ -360,14 +360,14 @@ async def test_invalid_membership_changes_are_refused(tmp_path: Path) -> None:
         for change in ("promote", "remove", "replace", "transfer"):
             assert await operator.refused(change, "n9") == "unknown-member"
         out = await operator.done("cluster", "add", "n1", "--raft", n1.raft, "--api", n1.api)
-        assert out.startswith("n1 is a member already.")
+        assert out.startswith("n1 is in the cluster already.")
         assert "votes already" in await operator.done("cluster", "promote", "n2")
         assert (await record(cluster)).configuration_index == before
 
         await operator.done("cluster", "add", "n4", "--raft", raft, "--api", api)
         assert await operator.refused("promote", "n4", "--wait", "0") == "not-caught-up"
         status, response = await stranger.refuses_to_start()
-        assert (status, f"n4 is a member at {raft} (peers) and {api} (API)" in response) == (2, True)
+        assert (status, f"n4 is registered at {raft} (peers) and {api} (API)" in response) == (2, True)
         await operator.done("cluster", "remove", "n4")
 
         leader = await cluster.wait_for_leader()

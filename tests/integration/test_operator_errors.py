@@ -155,7 +155,7 @@ INVALID_INPUTS: list[tuple[str, Callable[[Any], Any]]] = [
     ("clutser", lambda doc: doc.update(clutser=doc.pop("cluster"))),
     ("nodes.n1.api", lambda doc: doc["nodes"]["n1"].update(api="127.0.0.1:99999")),
     ("duplicate address", lambda doc: doc["nodes"]["n2"].update(api=doc["nodes"]["n1"]["api"])),
-    ("4 members", lambda doc: doc["nodes"].update(n4={"raft": "127.0.0.1:1", "api": "127.0.0.1:2"})),
+    ("4 nodes", lambda doc: doc["nodes"].update(n4={"raft": "127.0.0.1:1", "api": "127.0.0.1:2"})),
     ("data_dir", lambda doc: doc.pop("data_dir") and None),
     ("not readable as YAML", lambda _: "nodes: [1, 2"),
 ]

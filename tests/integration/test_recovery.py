@@ -39,7 +39,7 @@ async def test_cluster_is_recovered_from_sole_survivor(tmp_path: Path) -> None:
             "cluster", "recover", "--config", str(tmp_path / "cluster.yml"), "--from", str(survivor.data_dir),
         ]  # fmt: skip
         code, output = await deskraft(cluster, *recover, "--yes", home=home)
-        assert code == 1 and "in use by a running member" in output and len(output.splitlines()) == 1, output
+        assert code == 1 and "in use by a running node" in output and len(output.splitlines()) == 1, output
         survivor.kill()
         code, output = await deskraft(cluster, *recover, "--yes", home=home)
         assert (

@@ -126,7 +126,7 @@ async def certificates_are_renewed(operator: Operator, node: NodeProcess) -> Non
     """Check that a reload rejects an expired certificate and applies a valid one at once."""
     operator.authority.issue(node.id, [HERE], 0)
     line = await operator.reload(node)
-    assert "peer_tls.cert_file: the other members refuse it: certificate has expired" in line
+    assert "peer_tls.cert_file: the other nodes refuse it: certificate has expired" in line
     operator.authority.issue(node.id, [HERE], 30)
     assert "event=reloaded changed=peer_tls,tls " in await operator.reload(node)
 

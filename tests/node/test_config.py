@@ -225,8 +225,8 @@ INVALID_INPUTS = [
     ("secret_file: data/secret", 'secret_file: ""', "secret_file: 1 to 100 printable characters"),
     ("cluster: demo", "cluster: demo\ncluster: demo2", "cluster: the key is given twice (line 2)"),
     (N2, N2 + N2, "nodes.n2: the key is given twice (line 5)"),
-    (N2, "", "nodes: 2 members: an even number survives no more failures than 1; use 3 or 5"),
-    (N2, N2 + N4, "nodes: 4 members: an even number survives no more failures than 3; use 3 or 5"),
+    (N2, "", "nodes: 2 nodes: an even number survives no more failures than 1; use 3 or 5"),
+    (N2, N2 + N4, "nodes: 4 nodes: an even number survives no more failures than 3; use 3 or 5"),
     ("127.0.0.1:8002", "127.0.0.1:8001", "nodes.n2.api: duplicate address 127.0.0.1:8001"),
     ("127.0.0.1:8002", "127.0.0.1:7002", "nodes.n2.api: duplicate address 127.0.0.1:7002"),
     ("127.0.0.1:8002", "127.0.0.1:80000", "nodes.n2.api: bad port '80000'"),
@@ -328,11 +328,11 @@ def test_cluster_of_one_or_zero_members_is_rejected(tmp_path: Path) -> None:
     head, tail = GOOD.split("nodes:\n")
     rest = tail[tail.index("data_dir") :]
     one = '  n1: {raft: "127.0.0.1:7001", api: "127.0.0.1:8001"}\n'
-    expected = "cluster.yml: nodes: 1 member survives no failure; use 3 or 5"
+    expected = "cluster.yml: nodes: 1 node survives no failure; use 3 or 5"
     assert _validation_error(tmp_path, f"{head}nodes:\n{one}{rest}") == expected
     assert (
         _validation_error(tmp_path, f"{head}nodes: {{}}\n{rest}")
-        == "cluster.yml: nodes: no members; use 3 or 5"
+        == "cluster.yml: nodes: no nodes; use 3 or 5"
     )
 
 

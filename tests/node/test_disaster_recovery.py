@@ -199,7 +199,7 @@ def test_recovery_changes_nothing_if_a_member_is_running(tmp_path: Path) -> None
     _, survivor = best_survivor([folder], SEGMENT_BYTES)
     before = contents(folder)
     running = RealDisk(data / "n3")
-    with pytest.raises(StorageError, match="in use by a running member"):
+    with pytest.raises(StorageError, match="in use by a running node"):
         recovery.recover(survivor, config(data))
     running.close()
     assert sorted(path.name for path in data.iterdir()) == ["n1", "n3"] and contents(folder) == before

@@ -44,9 +44,9 @@ def test_data_directory_belongs_to_one_member_of_one_cluster(disk: Disk) -> None
     assert not data_directory.is_new(disk)
     assert identified(disk) == first
     assert (first.birth, first.known_index, len(first.incarnation)) == (BOOTSTRAP_COMMAND, 0, 32)
-    with pytest.raises(StorageError, match="belongs to member n1 of cluster desks"):
+    with pytest.raises(StorageError, match="belongs to node n1 of cluster desks"):
         identified(disk, node_id="n2")
-    with pytest.raises(StorageError, match="belongs to member"):
+    with pytest.raises(StorageError, match="belongs to node"):
         identified(disk, cluster="tables")
     newer = disk.read("identity.json").replace(b'"version":1', b'"version":9')
     disk.create("identity.json").write_durably(newer, 0)

@@ -35,7 +35,7 @@ def test_load_progress_follows_bytes_read(tmp_path: Path) -> None:
 def test_failed_load_releases_directory_lock(tmp_path: Path) -> None:
     load(CONFIG, "n1", tmp_path, Progress()).close()
     for _ in range(2):
-        with pytest.raises(StorageError, match="belongs to member n1"):
+        with pytest.raises(StorageError, match="belongs to node n1"):
             load(replace(CONFIG), "n2", tmp_path, Progress())
 
 

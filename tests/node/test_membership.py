@@ -204,7 +204,7 @@ def test_all_previously_replaced_disks_are_refused() -> None:
             assert pinned(configuration, {"n2": introduced(str(old))}, "") == configuration
         configuration = pinned(configuration, {"n2": introduced(str(number + 1))}, "")
     assert configuration.by_id["n2"].incarnation == str(MAX_GIVEN_UP)
-    with pytest.raises(RefusedChangeError, match="add a member with a new id"):
+    with pytest.raises(RefusedChangeError, match="add a node with a new id"):
         changed(configuration, Change("replace", "n2"))
 
 

@@ -99,7 +99,7 @@ def test_restore_stops_at_unknown_members_after_audit_log_has_lost_their_removal
 
 def test_restore_onto_new_ids_and_hosts_needs_no_option() -> None:
     result = restore(members(3, 7, 8), removed=("n9",))
-    assert "MEMBER: n1 at h1:7001 (peers) and h1:8001 (API); new\n" in result.stdout
+    assert "NODE: n1 at h1:7001 (peers) and h1:8001 (API); new\n" in result.stdout
     assert sorted(os.listdir("data")) == ["n1", "n2", "n3"] and not list(Path().glob("members/*/*.data"))
 
 
@@ -125,8 +125,8 @@ def test_restore_writes_folders_of_stored_members_with_their_roles() -> None:
     [
         ("--host n1=a", "requires --out"),
         ("--host a --out o", "ID=HOST"),
-        ("--host n1=a --host n1=b --out o", "once for each member"),
-        ("--host n9=a --out o", "there is no member n9"),
+        ("--host n1=a --host n1=b --out o", "once for each node"),
+        ("--host n9=a --out o", "there is no node n9"),
         ("--host n1=h2 --out o", "the same address"),
         ("--host n1=a:0 --out o", "bad port"),
     ],

@@ -165,7 +165,7 @@ def test_snapshot_written_while_joining_member_catches_up_verifies(
 
 def test_offline_verification_and_running_member_cannot_use_directory_at_same_time(folder: Path) -> None:
     disk = RealDisk(folder)
-    assert "in use by a running member" in faults_in(folder)
+    assert "in use by a running node" in faults_in(folder)
     disk.close()
     with ReadOnlyDisk(folder), pytest.raises(StorageError, match="in use"):
         RealDisk(folder)
@@ -218,7 +218,7 @@ def test_missing_segment_journal_or_identity_is_detected(folder: Path) -> None:
     (folder / "journal-0000000001.last").unlink()
     assert "the journal is missing" in faults_in(folder)
     (folder / "identity.json").unlink()
-    assert "not a member's data directory" in faults_in(folder)
+    assert "not a node's data directory" in faults_in(folder)
 
 
 def test_torn_journal_tail_is_reported_but_not_modified(folder: Path) -> None:

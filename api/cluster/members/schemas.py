@@ -23,7 +23,7 @@ class ReplaceBody(Body, frozen=True):
     """Identifies the member's disk to revoke. The body is optional."""
 
     incarnation: Annotated[
-        Name | None, Meta(description="The request has no effect if the member already has a different disk.")
+        Name | None, Meta(description="The request has no effect if the node already has a different disk.")
     ] = None
 
 

@@ -431,7 +431,7 @@ class SimNode(VirtualMember):
         if message.startswith("the disk has "):
             return self.disk.reported_low
         low = self.world.scarcity.lately_low()
-        return low and message.startswith("fewer than a quorum of the members have enough free disk space")
+        return low and message.startswith("fewer than a quorum of the nodes have enough free disk space")
 
     def stopped(self, message: str, cause: BaseException) -> None:
         match cause:

@@ -106,7 +106,7 @@ class Joining:
                 "Start it on its host with an empty folder, and copies of cluster.yml, the secret file and its certificates:",
                 f"  deskraft node --join {self._servers} --id {self.member_id} --raft {raft} --api {api} "
                 "--data-dir DIR --secret-file FILE --config cluster.yml",
-                "If cluster.yml lists the member at these addresses, and another listed node runs, its usual command also works.",
+                "If cluster.yml lists the node at these addresses, and another listed node runs, its usual command also works.",
                 hint=f"No folder was written for the host ({self._why_no_folder}). To get one, repeat this with --config.",
             )
             return

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import sys
+import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -109,6 +110,12 @@ def status(check: bool, watch: bool, interval: float) -> None:
 
 async def _report(client: Client) -> Report:
     views = await ask_all(client)
+    has_expired = client.session is not None and client.session.expires_at <= time.time()
+    if has_expired and Survey(render.statuses(views)).has_leader():
+        await (
+            client.cluster()
+        )  # This renews the session, so that an administrator's verdict includes votes and disks.
+        views = await ask_all(client)
     return Report(views, verdict(views, await ask_time_ahead(client, views)))
 
 
