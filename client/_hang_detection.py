@@ -24,6 +24,7 @@ from contextlib import asynccontextmanager
 import aiohttp
 
 from deskraft.client._node_selection import NodeSelection
+from deskraft.name_resolution import Resolver
 
 SUSPECT_SECONDS = 0.2
 HEAD_START_SECONDS = 0.1  # If the probe returns within this time, no other node is probed.
@@ -144,7 +145,10 @@ class HangDetector:
 
     async def _probe(self, url: str) -> bool:
         if self._session is None:
-            self._session = aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=PROBE_SECONDS))
+            self._session = aiohttp.ClientSession(
+                connector=aiohttp.TCPConnector(resolver=Resolver()),
+                timeout=aiohttp.ClientTimeout(total=PROBE_SECONDS),
+            )
         try:
             async with self._session.get(f"{url}/livez", allow_redirects=False) as response:
                 return response.status < 500  # A proxy sends 5xx for a node that is down.

@@ -26,6 +26,7 @@ import msgspec
 from msgspec import Struct
 
 from deskraft.api.auth.tokens import MemberTokens
+from deskraft.name_resolution import Resolver
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.config.cluster_file import Config, ConfigError, NodeAddress, joining_config, member_address
 from deskraft.node.config.join_file import JoinFile, file_name, load_join_file
@@ -291,7 +292,7 @@ def _peer_session(secret_file: Path, file: Config | None) -> aiohttp.ClientSessi
     ca_file = None if file is None or file.peer_tls is None else file.peer_tls.ca_file
     try:
         token = MemberTokens(Keyring.load(secret_file)).active
-        connector = aiohttp.TCPConnector(ssl=trusting(ca_file))
+        connector = aiohttp.TCPConnector(ssl=trusting(ca_file), resolver=Resolver())
     except SecretError as error:
         raise JoinError(EXIT_USAGE, str(error)) from None
     except OSError as error:

@@ -7,6 +7,7 @@ import os
 import socket
 from pathlib import Path
 
+from deskraft.api.server.own_names import unresolved
 from deskraft.node.config.cluster_file import Config
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.data_directory import is_new, owner_of
@@ -31,6 +32,8 @@ def check_start(config: Config, node_id: str, data_dir: Path) -> str:
     for host, port in filter(None, (address.listens_raft, address.listens_api, config.web.metrics)):
         try:
             _try_binding(host.strip("[]"), port)
+        except (socket.gaierror, UnicodeError) as error:
+            return unresolved(host, error)
         except OSError as error:
             # A port in use is not an error if the directory has data, because this node itself may be running.
             if not (is_used and error.errno == errno.EADDRINUSE):

@@ -65,6 +65,11 @@ def test_check_requires_admin_password_for_first_start(check) -> None:
     assert status == 2 and "set DESKRAFT_ADMIN_PASSWORD" in error
 
 
+def test_check_says_that_own_name_does_not_resolve(check) -> None:
+    status, error = check(raft="n1.desks.test:7001")
+    assert status == 2 and "this node's name n1.desks.test does not resolve" in error
+
+
 def test_check_rejects_port_in_use(check) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         status, error = check(api=f"127.0.0.1:{taken.getsockname()[1]}")

@@ -9,9 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from deskraft.daemon_threads import on_daemon_thread
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import RealDisk
-from deskraft.node.storage.loading import Progress, load, on_daemon_thread
+from deskraft.node.storage.loading import Progress, load
 from tests.api.conftest import CONFIG
 
 
@@ -65,7 +66,7 @@ def test_pre_release_data_is_rejected_and_left_unchanged(tmp_path: Path, identit
 
 async def test_cancelled_caller_does_not_wait_for_daemon_thread() -> None:
     go_on, given_up = threading.Event(), asyncio.Event()
-    waiting = asyncio.create_task(on_daemon_thread(lambda: go_on.wait(30), lambda _: given_up.set()))
+    waiting = on_daemon_thread(lambda: go_on.wait(30), lambda _: given_up.set())
     await asyncio.sleep(0)
     waiting.cancel()
     with pytest.raises(asyncio.CancelledError):

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
 from typing import cast
 
 from aiohttp import web
@@ -66,6 +67,9 @@ BOOKINGS_A_TURN = 100  # The number of import rows resolved before yielding to t
 # Archived bookings that one import request may compare with its history rows. More cause the line error too-much-history.
 MAX_ARCHIVED_COMPARED = 20_000
 
+
+# Reading a workbook waits for a child process, so it stays out of the default pool, which other requests need.
+_READERS = ThreadPoolExecutor(thread_name_prefix="table reader")
 
 ROUTES = Routes()
 
@@ -251,7 +255,7 @@ async def read_table(
             raise TableRefusedError([error.view()], None if table is None else table.reading()) from None
 
     with context.waiting_outside():
-        return await asyncio.to_thread(read)
+        return await asyncio.get_running_loop().run_in_executor(_READERS, read)
 
 
 def check_rows(context: RequestContext, command: ImportCommand | ImportAssignments) -> list[str]:

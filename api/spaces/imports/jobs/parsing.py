@@ -17,6 +17,7 @@ from deskraft.api.spaces.imports.jobs import worker
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.table import Row, Table
 from deskraft.api.spaces.imports.reader.times import DateOrder
+from deskraft.daemon_threads import on_daemon_thread
 from deskraft.wire.problems import LineView, ReadingView
 
 MAX_PARSING_SECONDS = 600  # An import job stops if parsing its file takes longer than this.
@@ -60,7 +61,7 @@ async def parse(
     process = subprocess.Popen(  # noqa: S603, ASYNC220 - our own module
         [sys.executable, "-P", "-m", worker.__name__], stdin=subprocess.PIPE, stdout=subprocess.PIPE
     )
-    exchange = asyncio.get_running_loop().run_in_executor(None, _talk, process, task, chunks, progress)
+    exchange = on_daemon_thread(partial(_talk, process, task, chunks, progress))
     try:
         async with asyncio.timeout(MAX_PARSING_SECONDS):
             return await exchange

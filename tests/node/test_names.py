@@ -1,0 +1,168 @@
+"""Tests that a host name whose look-up hangs delays only the work that needs it."""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import ssl
+import threading
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import trustme
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
+
+from deskraft import AsyncClient, name_resolution
+from deskraft.api.server.own_names import warn_of_advertised_names
+from deskraft.client.errors import NoNodeAnswers
+from deskraft.name_resolution import MAX_THREADS_PER_NAME, Query, Resolver, is_ip
+from deskraft.node.config.cluster_file import NodeAddress
+from deskraft.node.runtime.event_loop import NodeLoop
+from deskraft.node.transport import peer_name
+from deskraft.node.transport.peer_name import PeerName
+from scripts.tools.members.mesh import BOUND_SECONDS, Net, until
+
+LOOPBACK = ["127.0.0.1"]
+
+
+class NameServer:
+    """Replaces `socket.getaddrinfo`. A name that is not in `ips` hangs until `give_up`; one without addresses does not exist."""
+
+    def __init__(self):
+        self.ips = {"alive.test": LOOPBACK}
+        self.calls = Counter()
+        self.give_up = threading.Event()
+
+    def __call__(self, host, port, *_, **__):
+        ips = [host] if is_ip(host) else self.ips.get(host)
+        self.calls[host] += 1
+        if ips is None:
+            self.give_up.wait()
+            ips = self.ips.get(host)
+        if not ips:
+            raise socket.gaierror(socket.EAI_AGAIN if ips is None else socket.EAI_NONAME, "no address")
+        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (ip, port)) for ip in ips]
+
+
+@pytest.fixture
+def names(monkeypatch):
+    server = NameServer()
+    monkeypatch.setattr(socket, "getaddrinfo", server)
+    yield server
+    server.give_up.set()
+
+
+@pytest.mark.parametrize(("repeat_seconds", "threads"), [(60, 1), (0, MAX_THREADS_PER_NAME)])
+async def test_thousand_callers_of_dead_name_use_few_threads(names, monkeypatch, repeat_seconds, threads):
+    monkeypatch.setattr(name_resolution, "REPEAT_SECONDS", repeat_seconds)
+    resolver = Resolver()
+    before = set(threading.enumerate())
+    for _ in range(1000):
+        resolver.start(Query("dead.test", 80))
+    assert [thread.daemon for thread in set(threading.enumerate()) - before] == [True] * threads
+    assert await resolver.resolve("alive.test")
+
+
+async def test_returned_name_does_not_wait_for_hanging_look_up(names, monkeypatch):
+    monkeypatch.setattr(name_resolution, "REPEAT_SECONDS", 0)
+    resolver = Resolver()
+    patient, impatient = (asyncio.create_task(resolver.resolve("n3.test")) for _ in range(2))
+    await until(lambda: names.calls["n3.test"] == 2)
+    impatient.cancel()
+    names.ips["n3.test"] = ["127.0.0.3"]
+    async with asyncio.timeout(BOUND_SECONDS):
+        (result,) = await resolver.resolve("n3.test")
+        assert result["host"] == "127.0.0.3"
+        assert await patient == [result]
+
+
+def test_node_loop_connects_and_verifies_name_while_other_names_hang(names):
+    authority = trustme.CA()
+    server_tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority.issue_cert("localhost").configure_cert(server_tls)
+    client_tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    authority.configure_trust(client_tls)
+    names.ips["localhost"] = ["::1", "127.0.0.1"]  # Only the second address listens.
+
+    async def connect():
+        loop = asyncio.get_running_loop()
+        hanging = [asyncio.create_task(loop.getaddrinfo(f"dead{number}.test", 25)) for number in range(40)]
+        async with await loop.create_server(asyncio.Protocol, "127.0.0.1", 0, ssl=server_tls) as server:
+            port = server.sockets[0].getsockname()[1]
+            _, writer = await asyncio.open_connection("localhost", port, ssl=client_tls)
+            writer.close()
+            await writer.wait_closed()
+        assert names.calls["localhost"] == 1
+        assert not any(task.done() for task in hanging)
+
+    with asyncio.Runner(loop_factory=NodeLoop) as runner:
+        runner.run(asyncio.wait_for(connect(), BOUND_SECONDS))
+
+
+async def test_peer_keeps_last_address_until_name_server_answers(names, monkeypatch, caplog):
+    name = PeerName("n2", "alive.test")
+    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", BOUND_SECONDS)
+    assert await name.ips() == LOOPBACK
+    del names.ips["alive.test"]
+    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", 0.01)
+    assert await name.ips() == LOOPBACK, "the look-up hangs"
+    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", BOUND_SECONDS)
+    names.give_up.set()
+    assert await name.ips() == await name.ips() == LOOPBACK, "the look-ups have timed out"
+    assert caplog.text.count("the name of n2 (alive.test) does not resolve") == 1
+    for ips in (["127.0.0.2"], []):
+        names.ips["alive.test"] = ips
+        assert await name.ips() == ips
+
+
+async def test_late_answer_serves_next_dial(names, monkeypatch):
+    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", 0)
+    name = PeerName("n2", "slow.test")
+    assert await name.ips() == []
+    names.ips["slow.test"] = LOOPBACK
+    names.give_up.set()
+    async with asyncio.timeout(BOUND_SECONDS):
+        while await name.ips() != LOOPBACK:  # noqa: ASYNC110 - each turn is a dial
+            await asyncio.sleep(0.01)
+
+
+@pytest.mark.parametrize("host", ["alive.test", "silent.test"])
+async def test_running_peer_is_dialled_whatever_names_do(names, host):
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+    net = Net()
+    try:
+        port = net.addresses["n2"][1]
+        n1 = await net.end("n1")
+        n1.mesh.set_peers({"n3": ("dead.test", port), "n2": (host, port)})
+        n2 = await net.end("n2")
+        n2.raft = f"{host}:{port}"
+        await until(lambda: n1.up == {"n2"})
+    finally:
+        await net.close()
+
+
+async def test_client_passes_dead_name_without_using_callers_pool(names):
+    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+
+    async def respond(request):
+        return web.json_response({"items": [], "next": None})
+
+    async with (
+        RawTestServer(respond) as server,
+        AsyncClient(f"http://dead.test:{server.port}", deadline_seconds=0.05) as unlucky,
+        AsyncClient([f"http://{host}.test:{server.port}" for host in ("dead", "alive")]) as client,
+    ):
+        with pytest.raises(NoNodeAnswers):
+            await unlucky.spaces()
+        assert await client.spaces() == []
+    assert await asyncio.wait_for(asyncio.to_thread(lambda: True), BOUND_SECONDS)
+
+
+async def test_node_warns_of_own_advertised_name(names, caplog):
+    names.ips["typo.test"] = []
+    await warn_of_advertised_names(NodeAddress("alive.test", 7001, "127.0.0.1", 8001))
+    assert not caplog.text
+    await warn_of_advertised_names(NodeAddress("alive.test", 7001, "typo.test", 8001))
+    assert "this node's name typo.test does not resolve (no address)" in caplog.text
