@@ -16,6 +16,7 @@ from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.node.backup.schedule import ScheduledBackups
 from deskraft.node.measured_core import Measurements
 from deskraft.node.replica import Replica
+from deskraft.node.runtime import logs
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.loop_lag import BUCKETS_SECONDS as LAG_BUCKETS_SECONDS
 from deskraft.node.runtime.loop_lag import LoopLag
@@ -253,6 +254,12 @@ def _pause_lines(collector: Collector, loop_lag: LoopLag) -> list[str]:
             collector.longest_pause_seconds,
         ),
         ("gc_freezes_total", "counter", "Times that live objects were frozen.", collector.freezes),
+        (
+            "log_lines_dropped_total",
+            "counter",
+            "Log lines dropped because standard error was not read.",
+            logs.dropped_lines(),
+        ),
     ):
         lines += value_lines(f"deskraft_{name}", kind, text, value)
     return lines

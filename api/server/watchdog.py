@@ -1,4 +1,4 @@
-"""A watchdog thread that ends a hung process, without depending on the event loop or the disk.
+"""A watchdog thread that ends a hung process, without depending on the event loop, the disk or the log's reader.
 
 Two things can prevent a node from exiting: a call on the event loop that never returns (an unresponsive disk, an endless loop),
 and a hung thread, which the interpreter waits for at exit. Both leave a process that holds its ports and serves no requests.
@@ -14,15 +14,16 @@ the watchdog.
 from __future__ import annotations
 
 import asyncio
-import faulthandler
 import os
 import sys
 import threading
-from collections.abc import Callable
+import traceback
+from collections.abc import Callable, Iterator
 from types import FrameType
 from typing import NoReturn
 
 from deskraft.node.failed_steps import advice, applying, current_step, progress
+from deskraft.node.runtime import logs
 from deskraft.node.runtime.timers import until_next
 
 POLL_SECONDS = 0.5
@@ -41,9 +42,18 @@ _DISK_MODULES = ("deskraft.node.storage.disk", "deskraft.node.archive.index")
 def _end_process(why: str) -> NoReturn:
     """Print the reason and all threads' stacks, and exit."""
     # Print in one write, so that log lines of other threads cannot split the message.
-    print(f"deskraft node: {why}; exiting\n", end="", file=sys.stderr, flush=True)
-    faulthandler.dump_traceback()
+    stacks = "".join(_stack_lines())
+    print(f"deskraft node: {why}; exiting\n{stacks}", end="", file=sys.stderr, flush=True)
+    logs.drain()
     os._exit(EXIT_FAILED)
+
+
+def _stack_lines() -> Iterator[str]:
+    """Describe all threads' stacks. `faulthandler` would wait for the log's reader, and `traceback` would read source files."""
+    for thread_id, innermost in sys._current_frames().items():
+        yield f"Thread {thread_id:#x} (most recent call first):\n"
+        for frame, line in traceback.walk_stack(innermost):
+            yield f'  File "{frame.f_code.co_filename}", line {line} in {frame.f_code.co_name}\n'
 
 
 def abandon_threads(status: int) -> None:
@@ -56,6 +66,7 @@ def abandon_threads(status: int) -> None:
         if any(
             not thread.daemon and thread is not threading.main_thread() for thread in threading.enumerate()
         ):
+            logs.drain()
             os._exit(status)
 
     timer = threading.Timer(JOIN_SECONDS, exit_if_held)

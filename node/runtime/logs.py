@@ -5,6 +5,8 @@ In JSON, the `key=value` pairs at the start of a message become separate fields.
 
 from __future__ import annotations
 
+import atexit
+import io
 import json
 import logging
 import re
@@ -12,9 +14,11 @@ import sys
 import time
 from datetime import UTC, datetime
 from hashlib import blake2b
+from typing import Any
 from uuid import UUID
 
 from deskraft.node.config.web import WebConfig
+from deskraft.node.runtime.log_buffer import LogBuffer
 
 # Matches one key=value pair. Free text starts after ": ".
 _PAIR = re.compile(r"([a-z_]+)=(\S*?)(?:(?<!:):(?= )| |\Z)")
@@ -66,6 +70,44 @@ def configure(config: WebConfig, node_id: str) -> None:
             root_handler.setFormatter(formatter)
     level = config.log_level
     logging.getLogger("deskraft").setLevel(logging.NOTSET if level == "info" else level.upper())
+
+
+def buffer_standard_error() -> None:
+    """Put a `LogBuffer` in front of standard error, so that no log line, warning or traceback waits for the reader.
+
+    A stream that an embedding application has installed is left unchanged.
+    """
+    stream = sys.__stderr__
+    if stream is not None and sys.stderr is stream:
+        buffer: Any = LogBuffer(stream.fileno(), _report_dropped)
+        sys.stderr = io.TextIOWrapper(buffer, stream.encoding, "backslashreplace", line_buffering=True)
+        atexit.register(drain)
+
+
+def drain() -> None:
+    """Give the reader of standard error the last lines. Call this before `os._exit`; other exits do it by themselves."""
+    if buffer := _buffer():
+        buffer.drain()
+
+
+def dropped_lines() -> int:
+    """Return how many lines were dropped because standard error was not read."""
+    buffer = _buffer()
+    return buffer.dropped_lines if buffer else 0
+
+
+def _buffer() -> LogBuffer | None:
+    buffer = getattr(sys.stderr, "buffer", None)
+    return buffer if isinstance(buffer, LogBuffer) else None
+
+
+def _report_dropped(count: int) -> bytes:
+    message = f"event=log-lines-dropped count={count}"
+    if handlers := logging.getLogger().handlers:
+        message = handlers[0].format(
+            logging.LogRecord("deskraft.node", logging.WARNING, "", 0, message, (), None)
+        )
+    return f"{message}\n".encode()
 
 
 def request_id_of(key: str) -> str:

@@ -4,7 +4,7 @@ A line has the route, never the path or query, which can hold calendar secrets a
 bodies and logins are omitted; users appear by id.
 
 Lines are buffered in memory. A thread passes them to `logging` (logger `deskraft.access`) several times a
-second, so a slow disk or a full pipe delays no response. Lines beyond MAX_WAITING are counted and dropped.
+second, so formatting them delays no response. Lines beyond MAX_WAITING are counted and dropped.
 """
 
 from __future__ import annotations

@@ -197,6 +197,7 @@ NO_SHARE = {
         "MAX_FAILURE_ROWS login_throttle.MAX_KEPT_KEYS": "Clients at many addresses can push out the counts of failed log-ins",
         "aiohttp_server.MAX_BEGINNING loading_responses.MAX_CONNECTIONS": "Other new connections are closed",
         "access_log.MAX_WAITING": "Lines of the access log are counted instead of written",
+        "log_buffer.MAX_BUFFERED_BYTES": "While the log's reader lags, the oldest lines are counted instead of written",
     },
     "The following limits make other users wait, and drop nothing.": {
         "relying_party.MAX_PROVIDER_CONNECTIONS": "Other single sign-ons wait",
