@@ -29,8 +29,8 @@ def month(start: datetime, space_id: str | None, path: Path | None) -> None:
 
     \b
     Examples:
-      deskraft month 2030-12
-      deskraft month 2030-12 --space hq --xlsx december.xlsx
+      deskraft month "$(date +%Y-%m)"
+      deskraft month "$(date +%Y-%m)" --space hq --xlsx month.xlsx
     """
     _, days = monthrange(start.year, start.month)
     first, last = start.date().isoformat(), start.date().replace(day=days).isoformat()
