@@ -2,7 +2,7 @@
 // loads it when a user logs in or opens one of these screens.
 
 import { followAccountLocale } from "./lib/account_locale.js";
-import { deliverViews } from "./lib/bundles.js";
+import { deliverViews, memberDialogs } from "./lib/bundles.js";
 import { offerSetup } from "./lib/first_run.js";
 import { prepareHandOver } from "./lib/hand_over.js";
 import { learn } from "./lib/i18n.js";
@@ -20,12 +20,15 @@ import join from "./screens/join/index.js";
 import reset from "./screens/join/reset.js";
 import sso from "./screens/join/sso.js";
 import mine from "./screens/mine/index.js";
+import { openMove } from "./screens/mine/move.js";
 import booking from "./screens/mine/one.js";
 import passes from "./screens/passes/index.js";
+import { bookRoom } from "./screens/rooms/booking.js";
 import rooms from "./screens/rooms/index.js";
 import tour from "./screens/tour/index.js";
 
 learn({ en, ru });
+Object.assign(memberDialogs, { bookRoom, openMove });
 install();
 prepareHandOver();
 offerSetup();

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, date_of, day_after, open_day, set_hours, tile
+from tests.browser.booking import bar, close_ticket, date_of, day_after, open_day, set_hours, tile
 from tests.browser.conftest import browser, cluster, open_page, profiles
 from tests.browser.pages import CHROMIUM, NEEDED, log_in, row_action
 from tests.browser.people import PASSWORD, Person
@@ -30,6 +30,7 @@ async def test_member_books_cancels_and_finds_both_bookings_in_history(cluster, 
     await expect(tile(page, "A4")).to_have_attribute("data-state", "free")
     await tile(page, "A4").tap()
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
+    await close_ticket(page)
     await expect(tile(page, "A4")).to_have_attribute("data-state", "mine")
     await page.locator("#nav [data-view=mine]").tap()
     await expect(bookings).to_contain_text(["10:00–12:00"])

@@ -1,4 +1,4 @@
-"""Record the README's animation: a phone books a desk, the leader is killed, and the phone books again.
+"""Record the README's animation: a phone books two hours, the leader is killed, and the phone books again.
 
 `scripts/screenshots` runs this against `deskraft demo`. The phone is served by the node that is killed.
 """
@@ -24,7 +24,9 @@ from deskraft.demo import READY_SECONDS, SAMPLE
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD
 from scripts.tools.ports import free_port
 from tests.browser import film
-from tests.browser.booking import bar
+from tests.browser.booking import bar, date_of, day_after, stage, start_chip
+from tests.browser.pages import goto_as
+from tests.browser.people import PASSWORD
 
 FILE = "demo.webp"
 MAX_BYTES = 1_000_000
@@ -63,13 +65,14 @@ async def running_demo(folder: Path) -> AsyncIterator[dict[str, DemoNode]]:
 
 
 async def open_phone(browser: Browser, url: str) -> Page:
-    """Open the week of the demo's sample member on a phone."""
+    """Open Book on the phone of a new customer."""
+    async with AsyncClient([url]) as client:
+        await client.register("customer", PASSWORD)
     page = await browser.new_page(
         locale="en-GB", timezone_id="Europe/Moscow", viewport=film.PHONE, is_mobile=True, has_touch=True
     )
-    await page.goto(url)
-    await page.locator("#try").tap()
-    await expect(page.locator(".week-book").first).to_be_visible()
+    await goto_as(page, url, "customer", PASSWORD)
+    await expect(bar(page)).to_be_visible()
     return page
 
 
@@ -81,28 +84,18 @@ async def open_cluster(browser: Browser, url: str) -> Page:
     return page
 
 
-async def book_day(phone: Page, recording: film.Film) -> None:
-    """Book the usual desk on the first day of the week that offers it."""
-    day = await phone.locator(".week-day:has(.week-book)").first.get_attribute("data-date")
-    row = phone.locator(f".week-day[data-date='{day}']")
-    await recording.tap(row.locator(".week-book"))
-    await expect(row.locator(".week-undo")).to_be_visible()
-    await asyncio.sleep(1.2)
-
-
-async def book_on_plan(phone: Page, recording: film.Film) -> None:
-    """Open the plan of a day without a booking, and book a desk near a teammate."""
-    await recording.tap(phone.locator(".week-day:has(.week-book) .week-date").first)
-    teammate = phone.locator(".book-near button").first
-    await expect(teammate).to_be_visible()
-    await asyncio.sleep(1)
-    await teammate.evaluate("(button) => button.scrollIntoView({ block: 'end' })")
-    await asyncio.sleep(0.5)
-    await recording.tap(teammate)
-    await asyncio.sleep(1)
+async def book_two_hours(phone: Page, recording: film.Film, days_ahead: int, start: str) -> None:
+    """Tap the day, the duration, the start and Book, and wait for the ticket."""
+    date = date_of(day_after(days_ahead))
+    await recording.tap(phone.locator(f".date-strip [value='{date}']"))
+    await expect(stage(phone)).to_have_attribute("data-day", f"hq {date}")
+    for chip in (phone.get_by_role("radio", name="2 h"), start_chip(phone, start)):
+        if not await chip.is_checked():
+            await recording.tap(chip)
+            await asyncio.sleep(0.4)
     await recording.tap(bar(phone).locator(".main"))
     await expect(bar(phone).get_by_role("heading")).to_contain_text("Booked")
-    await asyncio.sleep(1.5)
+    await asyncio.sleep(2)
 
 
 async def record(browser: Browser, folder: Path) -> int:
@@ -122,9 +115,9 @@ async def record(browser: Browser, folder: Path) -> int:
                 await film.screencast(phone), await film.screencast(cluster), f"{processes}\n$ "
             )
 
-            recording.caption("1. One tap books a desk")
+            recording.caption("1. Four taps book a desk for two hours")
             await asyncio.sleep(1.5)
-            await book_day(phone, recording)
+            await book_two_hours(phone, recording, 1, "14:00")
 
             recording.caption(f"2. Kill {leader_id}, the leader, which also serves this phone", film.ALARM)
             await recording.write(f"kill -9 {leader.pid}", 0.1)
@@ -136,10 +129,11 @@ async def record(browser: Browser, folder: Path) -> int:
             recording.caption(f"{leader_id} is dead, and another node leads", film.ALARM)
             await asyncio.sleep(2.5)
 
-            recording.caption("3. Keep booking, next to a teammate")
-            await book_on_plan(phone, recording)
-            await recording.tap(phone.locator(".week-back"))
-            await expect(phone.locator(".week-book").first).to_be_visible()
+            recording.caption("3. Keep booking")
+            await recording.tap(bar(phone).locator(".main"))
+            await book_two_hours(phone, recording, 2, "10:00")
+            await recording.tap(phone.locator("[data-view=mine]"))
+            await expect(phone.locator("[data-booking]")).to_have_count(2)
             recording.caption("Both bookings are there, with one node down")
             await asyncio.sleep(3)
             recording.cut()

@@ -57,7 +57,7 @@ async def expect_hours(scope: Page | Locator, start: str, end: str) -> None:
 
 
 async def show_timeline(page: Page) -> None:
-    """Switch from the floor plan, the default view of spaces that have a plan, to the timeline."""
+    """Switch from the floor plan, the default view of spaces that have a plan, to the timeline or, on a phone, the list."""
     await page.locator(".book-tabs [data-layout=grid]").click()
 
 
@@ -71,9 +71,15 @@ def bar(page: Page) -> Locator:
     return page.locator(".book-bar")
 
 
+async def close_ticket(page: Page) -> None:
+    """Wait for the ticket of a new booking, and return from it to the form."""
+    await page.locator(".ticketed footer .main").click()
+
+
 async def repeat_until(page: Page, last: str, *weekdays: str) -> None:
-    """Make the selection a weekly series up to the date `last`, on its own weekday and these others."""
-    await bar(page).get_by_role("button", name="Repeat").click()
+    """Make a customer's selection a weekly series up to the date `last`, on its own weekday and these others."""
+    await page.get_by_text("More options").click()
+    await page.get_by_role("button", name="Repeat").click()
     for weekday in weekdays:
         await bar(page).get_by_role("checkbox", name=weekday).check()
     await bar(page).get_by_label("Every week until").fill(last)

@@ -64,6 +64,9 @@ OPTIONS = (
     "--js-flags=--max-opt=1 --min-semi-space-size=16 --no-flush-bytecode",
 )
 
+# Devices pick differently among equally good desks. With this seed, a page picks the first.
+FIRST_DESK = "if (location.protocol.startsWith('http')) localStorage['book.seed'] ??= 0"
+
 OpenPage = Callable[..., Awaitable[Page]]
 
 
@@ -202,6 +205,7 @@ async def open_page(browser: Browser, profiles: Profiles) -> AsyncIterator[OpenP
             )
             context.set_default_timeout(WAIT_MS)
             page = await context.new_page()
+            await page.add_init_script(FIRST_DESK)
 
             def note(text: str) -> None:
                 if not any(each in text for each in errors_allowed):

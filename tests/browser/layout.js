@@ -10,6 +10,7 @@ async ({ route = "", taps = [], shows = "" }) => {
   const WAIT_MS = 30_000;
   const QUIET_MS = 120; // A screen is complete when it is not busy and has not changed for this long.
   const SLACK_PX = 1.5; // Browsers round differently.
+  const PADDING_PX = 5; // The least room between a label and the outer edge of its button.
   const ARROW_PX = 16; // The room that a dropdown's arrow takes.
 
   const styleOf = (node) => getComputedStyle(node);
@@ -115,6 +116,17 @@ async ({ route = "", taps = [], shows = "" }) => {
     }
   }
 
+  /** Find the ranges of times that continue on another line. */
+  function* brokenTimes(texts) {
+    for (const text of texts) {
+      for (const { 0: hours, index } of text.data.matchAll(/\d\d:\d\d–\d\d:\d\d/g)) {
+        const [first, ...rest] = rectsOf(text, index, index + hours.length);
+        if (rest.some((rect) => rect.top > first.top + first.height / 2))
+          yield `the time "${hours}" breaks in ${describe(text.parentElement)}`;
+      }
+    }
+  }
+
   const scrolls = (node) => /auto|scroll/.test(styleOf(node).overflowX);
 
   const isInside = (rect, box) =>
@@ -180,6 +192,19 @@ async ({ route = "", taps = [], shows = "" }) => {
     }
   }
 
+  /** Find the labels that touch the drawn border of their button or chip. */
+  function* crampedLabels(texts) {
+    for (const text of texts) {
+      const button = text.parentElement.closest("button, .button, .picks label > span");
+      if (!button || button.closest(MAY_BE_CUT)) continue;
+      const { borderLeftColor: colour, borderLeftWidth: width } = styleOf(button);
+      if (colour === "rgba(0, 0, 0, 0)" || width === "0px") continue;
+      const box = button.getBoundingClientRect();
+      const touches = (rect) => Math.min(rect.left - box.left, box.right - rect.right) < PADDING_PX;
+      if (rectsOf(text, 0, text.data.trimEnd().length).some(touches)) yield `the text touches the border of ${describe(button)}`;
+    }
+  }
+
   // Controls.
 
   /** Return why a control cannot be tapped at the present scroll position, or "". */
@@ -228,6 +253,8 @@ async ({ route = "", taps = [], shows = "" }) => {
   const faults = new Set([
     ...sidewaysScrolling(),
     ...brokenWords(texts),
+    ...brokenTimes(texts),
+    ...crampedLabels(texts),
     ...lookalikes(root, texts),
     ...spilledLabels(texts),
     ...unreachableControls(root),

@@ -238,7 +238,7 @@ async def test_booking_across_midnight_at_its_own_address_moves_as_a_whole(node,
     await row_action(row, "move")
     await expect(dialog.get_by_role("radio", name="22:00")).to_be_checked()
     await expect(dialog.locator("footer .main")).to_be_disabled()
-    await dialog.get_by_label("Day", exact=True).fill(TUESDAY)
+    await dialog.get_by_label("Another date").fill(TUESDAY)
     await expect(dialog.locator(".book-summary")).to_contain_text(re.compile("22:00–02:00.*24 November"))
     await dialog.locator("footer .main").click()
     await expect(page.locator("main h2")).to_contain_text("24 November")

@@ -14,6 +14,7 @@ from tests.browser.booking import (
     MOSCOW,
     bar,
     cell,
+    close_ticket,
     date_of,
     day_after,
     drag,
@@ -80,7 +81,7 @@ async def press(page: Page, name: str) -> None:
 async def test_anonymous_visitor_selects_slots_registers_books_and_undoes_booking(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
-    """An anonymous visitor selects slots and is asked to register only on "Book". "Undo" cancels the booking."""
+    """An anonymous visitor selects slots and is asked to register only on "Book". Her ticket cancels the booking."""
     (node, *_) = cluster
     page = await visit(open_page, node)
     await drag(page, "A3, 10:00", "A3, 11:00")
@@ -88,16 +89,13 @@ async def test_anonymous_visitor_selects_slots_registers_books_and_undoes_bookin
     await assert_accessible(page)
     await press(page, "Book")
     form = page.locator("dialog form")
-    await page.get_by_text("Create an account").click()
     await form.locator("[name=username]").fill("mouse")
     await form.locator("[name=password]").fill(PASSWORD)
     await form.locator("button[type=submit]").click()
-    await expect(cell(page, "A3, 10:00", "yours")).to_be_visible()
-    await expect(cell(page, "A3, 11:00", "yours")).to_be_visible()
     await expect(bar(page).get_by_role("heading")).to_have_text("Booked: A3 · 10:00–12:00")
     await expect(bar(page).locator(".main")).to_have_text("Done")
-    await expect(bar(page)).to_contain_text(f"{in_words(DAY)} · 2\u00a0h · {SPACES[0]['name']}")
-    await expect(bar(page).get_by_role("link", name="My bookings")).to_be_visible()
+    await expect(bar(page)).to_contain_text(f"{in_words(DAY)} · 2\u00a0h")
+    await expect(bar(page).get_by_text(SPACES[0]["name"])).to_be_visible()
     # The user's own booking is listed, but is not counted as unread or announced to screen readers.
     await expect(page.locator("#bell-list li")).to_have_count(1)
     await expect(page.locator("#bell-count, #bell-said")).to_have_text(["", ""])
@@ -106,7 +104,7 @@ async def test_anonymous_visitor_selects_slots_registers_books_and_undoes_bookin
     async with page.expect_download() as coming:
         await row_action(bar(page), "calendar")
     assert (await coming.value).suggested_filename == f"deskraft-A3-{date_of(DAY)}.ics"
-    await press(page, "Undo")
+    await press(page, "Cancel booking")
     await expect(cell(page, "A3, 10:00")).to_be_visible()
     await expect(page.locator(".toast", has_text="Cancelled: A3")).to_be_visible()
 
@@ -136,9 +134,10 @@ async def test_book_and_move_with_keyboard_only(cluster: ProcessCluster, open_pa
     await expect(bar(page)).to_contain_text("A2 · 09:00–11:00")
     await expect(cell(page, "A2, 10:00", "свободно")).to_have_attribute("aria-selected", "true")
     await page.keyboard.press("Enter")
-    await expect(cell(page, "A2, 10:00", "ваше")).to_be_visible()
+    await expect(bar(page).get_by_role("heading", name="Забронировано: A2")).to_be_focused()
     assert [each["seat_id"] for each in await bookings_of(keys)] == ["A2"]
-    await expect(bar(page)).to_contain_text("Забронировано: A2")
+    await page.keyboard.press("Escape")
+    await expect(cell(page, "A2, 10:00", "ваше")).to_be_focused()
     # Enter on the user's own booking opens its actions in the booking bar.
     await page.keyboard.press("Enter")
     await expect(bar(page)).to_contain_text("Ваша бронь")
@@ -146,6 +145,7 @@ async def test_book_and_move_with_keyboard_only(cluster: ProcessCluster, open_pa
     await page.keyboard.press("ArrowDown")
     await page.keyboard.press("Enter")
     await bar(page).get_by_role("button", name="Перенести сюда").press("Enter")
+    await close_ticket(page)
     await expect(cell(page, "A3, 10:00", "ваше")).to_be_visible()
     await expect(cell(page, "A2, 10:00", "свободно")).to_be_visible()
 
@@ -162,6 +162,7 @@ async def test_book_by_touch_on_phone(cluster: ProcessCluster, open_page: OpenPa
     await assert_no_sideways_scroll(page)
     await assert_accessible(page)
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
+    await close_ticket(page)
     await expect(tile(page, "A4")).to_have_attribute("data-state", "mine")
     await start_chip(page, "16:00").check()
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
@@ -169,30 +170,31 @@ async def test_book_by_touch_on_phone(cluster: ProcessCluster, open_page: OpenPa
     assert len(await bookings_of(thumb)) == 2
 
 
-async def test_when_two_users_book_one_seat_loser_is_offered_another_free_slot(
+async def test_when_two_users_book_one_seat_loser_is_offered_another_desk_at_her_hours(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
-    """Two users click "Book" at once. The loser sees that the seat is taken and books a suggested slot with one click."""
+    """Two users click "Book" at once. The loser sees that the seat is taken and books another desk with one click."""
     names = ("left", "right")
     people = [await Person.registered(cluster, name) for name in names]
     pages = [await visit(open_page, node, name) for node, name in zip(list(cluster)[:2], names, strict=True)]
     for page in pages:
         await cell(page, "A5, 10:00").click()
-    # The loser's button may already be gone, because a live update reports the taken seat before the click.
-    now = "document.querySelector('.book-bar[data-mode=choice] .main')?.click()"
+    # The loser's button may already name another desk, because a live update reports the taken seat before the click.
+    now = (
+        "document.querySelector('.book-bar[data-mode=choice]:not(:has(.warn:not([hidden]))) .main')?.click()"
+    )
     await asyncio.gather(*(page.evaluate(now) for page in pages))
     for page in pages:
         await expect(
-            cell(page, "A5, 10:00", "yours").or_(page.get_by_role("heading", name="A5 was just taken"))
+            bar(page).locator(".book-mark").or_(bar(page).get_by_text("A5 was just taken"))
         ).to_be_visible()
     has = [len(await bookings_of(person)) for person in people]
     assert sorted(has) == [0, 1]
     loser = pages[has.index(0)]
-    await expect(bar(loser).get_by_role("heading")).to_have_text("A5 was just taken")
+    await expect(bar(loser).get_by_role("button")).to_have_text("Book")
     await assert_accessible(loser)
-    await bar(loser).get_by_role("button", name="A5 · 11:00–12:00").click()
-    await expect(cell(loser, "A5, 11:00", "yours")).to_be_visible()
-    await expect(cell(pages[has.index(1)], "A5, 11:00", "taken")).to_be_visible()
+    await press(loser, "Book")
+    await expect(bar(loser)).to_contain_text("Booked: A1 · 10:00–11:00")
 
 
 async def test_bookings_by_others_update_grid_without_full_rerender(
@@ -226,6 +228,7 @@ async def test_node_crash_during_booking_books_once_on_other_node(
     await press(page, "Book")
     await expect(cell(page, "A8, 10:00", "booking")).to_be_visible()
     serving.kill()
+    await close_ticket(page)
     await expect(cell(page, "A8, 10:00", "yours")).to_be_visible()
     assert len(await bookings_of(person)) == 1
     serving.start()
@@ -249,6 +252,7 @@ async def test_reload_during_booking_books_once(cluster: ProcessCluster, open_pa
     await arrived
     await page.reload()
     await expect(bar(page)).to_contain_text("Booked: A9 · 10:00–11:00")
+    await close_ticket(page)
     await expect(cell(page, "A9, 10:00", "yours")).to_be_visible()
     assert len(await bookings_of(person)) == 1
     assert await page.evaluate("sessionStorage.getItem('pending:book')") is None
@@ -257,20 +261,24 @@ async def test_reload_during_booking_books_once(cluster: ProcessCluster, open_pa
 async def test_waitlisted_user_gets_seat_after_cancellation(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
-    """Clicking a taken cell offers nearby free slots and the waitlist."""
+    """A taken desk offers the waitlist only once no other desk is free."""
     (node, other, _) = cluster
     bob = await Person.registered(cluster, "holder", other)
     await Person.registered(cluster, "waiter")
-    booking = await bob.book("A10", at(10))
-    page = await visit(open_page, node, "waiter")
-    await cell(page, "A10, 10:00", "taken").click()
-    await expect(bar(page).get_by_role("button", name="A10 · 11:00–12:00")).to_be_visible()
+    booking = await bob.book("W1", at(16), space_id="neva")
+    page = await visit(open_page, node, "waiter", space="neva")
+    await cell(page, "W1, 16:00", "taken").click()
+    await expect(bar(page)).to_contain_text("W1 is taken at this time. W2 is free instead.")
+    await expect(bar(page).get_by_role("button")).to_have_text("Book")
+    for number in range(2, 9):
+        await bob.book(f"W{number}", at(16), space_id="neva")
+    await expect(bar(page).get_by_role("button", name="17:00–18:00")).to_be_visible()
     await press(page, "Wait for this desk")
-    await expect(page.locator(".toast", has_text="You’re on the waitlist: A10 · 10:00–11:00")).to_be_visible()
-    await expect(cell(page, "A10, 10:00", "taken, you’re on the waitlist")).to_be_visible()
+    await expect(page.locator(".toast", has_text="You’re on the waitlist: W1 · 16:00–17:00")).to_be_visible()
+    await expect(cell(page, "W1, 16:00", "taken, you’re on the waitlist")).to_be_visible()
     await bob.call("POST", f"/api/v1/bookings/{booking['id']}/cancel")
-    await expect(cell(page, "A10, 10:00", "yours")).to_be_visible()
-    await expect(page.locator(".toast", has_text="it’s yours: A10 · 10:00–11:00")).to_be_visible()
+    await expect(cell(page, "W1, 16:00", "yours")).to_be_visible()
+    await expect(page.locator(".toast", has_text="it’s yours: W1 · 16:00–17:00")).to_be_visible()
 
 
 async def test_full_space_offers_waitlist_for_any_desk(cluster: ProcessCluster, open_page: OpenPage) -> None:
@@ -306,7 +314,6 @@ async def test_grid_supports_moving_undoing_cancelling_and_weekly_booking(
     page = await visit(open_page, node, "owner")
     await drag(page, "A11, 11:00", "A11, 13:00")
     await press(page, "Move here")
-    await expect(cell(page, "A11, 13:00", "yours")).to_be_visible()
     await expect(bar(page)).to_contain_text("Moved: A11 · 11:00–14:00")
     await press(page, "Undo")
     await expect(cell(page, "A12, 10:00", "yours")).to_be_visible()

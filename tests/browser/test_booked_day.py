@@ -12,7 +12,7 @@ import pytest_asyncio
 
 from tests.api.conftest import Node
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, cell, expect_hours, open_day, set_hours, tile
+from tests.browser.booking import bar, cell, expect_hours, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
@@ -133,8 +133,8 @@ async def test_booking_limits_are_shown_before_submitting(
     await expect(bar(page)).to_contain_text("Moved: Desk A3 · 20:00–21:00")
 
     await booked(node, alice, "A1", MONDAY, 8, 3)
-    await open_day(page, "hq", MONDAY)
-    await set_hours(page, "12:00", "14:00")
+    await page.evaluate(f"location.hash = '#/book?date={MONDAY}&hours=12:00-14:00'")
+    await expect(page.locator("[name=slots] option")).to_have_text(["1 h"])
     await expect(bar(page)).to_contain_text("up to 1\u00a0h")
     await expect(book).to_be_disabled()
     await set_hours(page, "12:00", "13:00")
@@ -157,5 +157,7 @@ async def test_preselected_hours_are_the_users_usual_hours_or_else_one_hour(
     await expect_hours(page, "10:00", "17:00")
     await expect(tile(page, "A1")).to_contain_text("free 12:00–17:00")
     await tile(page, "A1").tap()
-    await bar(page).get_by_role("button", name="Desk A1 · 12:00–17:00").tap()
+    await expect(bar(page)).to_contain_text("Desk B1 · 10:00–17:00")
+    await set_hours(page, "12:00", "17:00")
+    await bar(page).locator(".main").tap()
     await expect(bar(page)).to_contain_text("Booked: Desk A1 · 12:00–17:00")

@@ -11,7 +11,7 @@ from playwright.async_api import Page
 from tests.api.conftest import Node
 from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, cell, repeat_until, set_hours, tile
+from tests.browser.booking import bar, cell, close_ticket, repeat_until, set_hours, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, place
 from tests.browser.pages import (
@@ -21,6 +21,7 @@ from tests.browser.pages import (
     row_action,
     unfold_dates,
 )
+from tests.browser.test_hourly_customer import add_annex
 
 HQ = "/api/v1/admin/spaces/hq"
 WORDS = {
@@ -67,17 +68,19 @@ async def test_desk_suggestion_for_part_of_day_prefers_favourite_seat(
     await expect(bar(page)).to_contain_text("Desk A1 · 08:00–12:00")
     desk = tile(page, "B1") if device == "phone" else cell(page, "Desk B1, 08:00", words["free"])
     await desk.click()
-    star = bar(page).get_by_role("button", name=words["star"])
+    await page.locator(".book-extras summary").click()
+    star = page.get_by_role("button", name=words["star"])
     await expect(star).to_have_attribute("aria-pressed", "false")
     await star.click()
     await expect(star).to_have_attribute("aria-pressed", "true")
     await assert_accessible(page)
     await assert_no_sideways_scroll(page)
-    await page.keyboard.press("Escape")
+    await bar(page).locator(".main").press("Escape")
     await page.reload()
     await page.get_by_role("radio", name=words["part"]).click()
     await expect(bar(page)).to_contain_text("Desk B1 · 08:00–12:00")
     await bar(page).get_by_role("button", name=words["book"], exact=True).click()
+    await close_ticket(page)
     mine = tile(page, "B1") if device == "phone" else cell(page, "Desk B1, 11:00", words["yours"])
     await expect(mine).to_have_attribute("data-state", "mine")
 
@@ -95,14 +98,16 @@ async def test_series_has_the_chosen_weekdays(node: Node, open_page: OpenPage, a
 
 
 async def test_full_space_offers_desks_in_other_spaces(node: Node, open_page: OpenPage, alice: str) -> None:
+    await add_annex(node, slot_minutes=30)
     bob = await node.user("carol")
     for seat in ("A1", "A2", "A3", "B1"):
         await booked(node, bob, seat, TUESDAY, 8, 14)
     page = await own_screen(node, open_page, f"book?space=hq&date={TUESDAY}")
     await set_hours(page, "08:00", "09:00")
     await expect(bar(page)).to_contain_text("No desks are free at this time")
-    await bar(page).get_by_role("button", name="Desk D1, Berlin · 08:00–09:00").click()
-    await expect(bar(page)).to_contain_text("Booked: Desk D1, Berlin")
+    await bar(page).get_by_role("button", name="Annex · 08:00–09:00").click()
+    await bar(page).locator(".main").click()
+    await expect(bar(page)).to_contain_text("Booked: N1 · 08:00–09:00")
 
 
 async def test_later_series_dates_are_moved_together_and_cancelled_by_date_range(
@@ -114,7 +119,7 @@ async def test_later_series_dates_are_moved_together_and_cancelled_by_date_range
     page = await own_screen(node, open_page, "mine")
     await row_action(row(page, first), "move")
     dialog = page.get_by_role("dialog")
-    await dialog.get_by_role("radio", name="Desk A2").check(force=True)
+    await dialog.locator("[name=move-seat]").select_option("A2")
     await dialog.get_by_role("button", name="Move", exact=True).click()
     await page.get_by_role("button", name="Later ones too (2)").click()
     await accept_dates(page)
@@ -164,8 +169,9 @@ async def test_user_with_delegated_access_books_and_cancels_for_colleague(
     await cell(page, "Desk A3, 10:00").click()
     await bar(page).get_by_label("Who it’s for").select_option("For bob")
     await bar(page).get_by_role("button", name="Book", exact=True).click()
+    await expect(page.locator(".ticket-fact").first).to_contain_text("For bob")
+    await close_ticket(page)
     await expect(cell(page, "Desk A3, 10:00", "taken")).to_be_visible()
-    await expect(bar(page)).to_contain_text("For bob ·")
     bob_id = await id_of(node, bob)
     await page.goto(str(node.client.make_url("/#/mine")))
     await page.get_by_label("Whose bookings").select_option("bob")

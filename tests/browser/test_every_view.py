@@ -11,7 +11,7 @@ from playwright.async_api import Page
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
 from tests.browser.assertions import expect
-from tests.browser.booking import date_of, set_hours, tile
+from tests.browser.booking import date_of, set_hours, show_timeline, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.layout import SPACE_TABS, view_paths
 from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as
@@ -103,6 +103,8 @@ async def test_visitor_books_cancels_and_finds_booking_in_history(
     )
     words = WORDS[language]
     await set_hours(page, hour, f"{int(hour[:2]) + 1}:00")
+    if device == "phone":
+        await show_timeline(page)
     cell = tile(page, seat)
     await (cell.tap() if device == "phone" else cell.click())
     await page.locator(".book-bar button.main").click()

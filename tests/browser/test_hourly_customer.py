@@ -117,7 +117,7 @@ async def test_deadline_is_shown_and_a_booking_past_it_asks_first(node, open_pag
     await bar(page).locator(".main").tap()
     await page.locator("dialog .main").tap()
     await expect(bar(page)).to_have_attribute("data-mode", "done")
-    await expect(bar(page).get_by_role("button", name="Undo")).to_have_count(0)
+    await expect(bar(page).get_by_role("button", name="Cancel booking")).to_have_count(0)
     assert await stored(node, alice) == [("A2", f"{MONDAY}T10:00", "11:00")]
 
 
@@ -147,7 +147,7 @@ async def test_visitors_hours_survive_her_login(node, open_page):
     page = await at_home(node, open_page, "hq", MONDAY, device="phone")
     await set_hours(page, "14:00", "16:00")
     await log_in(page, "alice", PASSWORD)
-    await expect(bar(page).get_by_role("button", name="Favourite desk")).to_be_visible()
+    await expect(page.get_by_text("More options")).to_be_visible()
     await expect_hours(page, "14:00", "16:00")
 
 
@@ -192,7 +192,7 @@ async def test_request_past_the_deadline_is_final_only_once_approved(node, open_
     await expect(bar(page)).to_contain_text("Once it is approved, you can’t cancel it.")
     await bar(page).locator(".main").tap()
     await page.get_by_role("dialog", name="Can be cancelled until it is approved").locator(".main").tap()
-    await bar(page).get_by_role("button", name="Undo").tap()
+    await bar(page).get_by_role("button", name="Cancel booking").tap()
     await expect(page.locator(".toast.ok")).to_contain_text("Desk A1")
 
 
@@ -203,13 +203,13 @@ async def test_visitor_is_told_that_her_desk_was_taken_while_she_logged_in(node,
     await page.locator("dialog [name=username]").fill("alice")
     await page.locator("dialog [name=password]").fill(PASSWORD)
     await booked(node, await node.user("bob"), "A1", MONDAY, 9)
-    await expect(bar(page)).to_have_attribute("data-mode", "taken")
+    await expect(bar(page)).to_contain_text("Desk A1 was just taken")
     visitors_bar = await bar(page).element_handle()
     await page.locator("dialog button[type=submit]").tap()
     await visitors_bar.wait_for_element_state("hidden")
-    await expect(bar(page).get_by_role("heading")).to_have_text("Desk A1 was just taken")
+    await expect(bar(page)).to_contain_text("Desk A1 was just taken")
     assert await stored(node, alice) == []
-    await bar(page).get_by_role("button", name="Desk A2").tap()
+    await bar(page).get_by_role("button", name="Book").tap()
     await expect(bar(page)).to_contain_text("Booked: Desk A2 · 09:00–10:00")
 
 

@@ -34,7 +34,7 @@ async def book_weekly(page, room, time, title, weeks, members=(), guests=()):
 
 async def move(page, row, time, scope):
     await row_action(page.locator("[data-booking]").nth(row), "move")
-    await expect(page.locator("dialog fieldset:has([name=move-seat]) legend")).to_have_text("Room")
+    await expect(page.locator("dialog [name=move-seat]")).to_have_accessible_name("Room")
     await page.locator("dialog [name=scope]").select_option(scope)
     await page.locator(f"dialog .time-starts label:has([value*='T{time}'])").click()
     await page.locator("dialog footer .main").click()

@@ -90,7 +90,7 @@ async def test_day_headings_name_the_year_only_when_far_away(
 async def test_booking_is_moved_and_move_is_undone(
     node: Node, open_page: OpenPage, alice: str, bob: str
 ) -> None:
-    """The dialog offers only free seats and works by keyboard. If the chosen seat is taken meanwhile, it offers alternatives."""
+    """The dialog offers only free seats and works by keyboard. If the chosen seat is taken meanwhile, it offers another."""
     booking = await booked(node, alice, "A1", MONDAY, 10, 2)
     await booked(node, bob, "A2", TUESDAY, 12)
     page = await own_screen(node, open_page, "mine")
@@ -99,13 +99,12 @@ async def test_booking_is_moved_and_move_is_undone(
     await expect(dialog.get_by_role("radio", name="10:00")).to_be_checked()
     # "Move" is disabled until the selection differs from the current booking.
     await expect(dialog.get_by_role("button", name="Move", exact=True)).to_be_disabled()
-    await dialog.get_by_label("Day", exact=True).fill(TUESDAY)
+    await dialog.get_by_label("Another date").fill(TUESDAY)
     await dialog.get_by_role("radio", name="3 h").check()
     await dialog.get_by_role("radio", name="11:00").focus()
     await page.keyboard.press("Space")
-    await expect(dialog.get_by_role("radio", name="Desk A2")).to_have_count(0)  # Bob has A2 at 12:00.
-    await dialog.get_by_role("radio", name="Desk A3").focus()
-    await page.keyboard.press("Space")
+    await expect(dialog.get_by_role("option", name="Desk A2")).to_have_count(0)  # Bob has A2 at 12:00.
+    await dialog.locator("[name=move-seat]").press("ArrowDown")
     await expect(dialog).to_contain_text("Desk A3 · 11:00–14:00")
     await assert_accessible(page)
     await page.keyboard.press("Escape")
@@ -115,8 +114,7 @@ async def test_booking_is_moved_and_move_is_undone(
     await booked(node, bob, "A3", TUESDAY, 13)
     await dialog.get_by_role("button", name="Move", exact=True).click()
     await expect(dialog).to_contain_text("Someone else has just booked it")
-    await dialog.get_by_role("button", name="Desk B1 · 11:00–14:00").click()
-    await expect(dialog.locator(".book-summary")).to_contain_text("Desk B1 · 11:00–14:00")
+    await expect(dialog.locator(".book-summary")).to_contain_text("Desk A1 · 11:00–14:00")
     await dialog.get_by_role("button", name="Move", exact=True).click()
     await expect(dialog).to_have_count(0)
     await expect(row(page, booking)).to_contain_text("11:00–14:00")
@@ -132,7 +130,7 @@ async def test_move_is_rejected_if_booking_changed_elsewhere(
     booking = await booked(node, alice, "A1", MONDAY, 10)
     page = await own_screen(node, open_page, "mine")
     await row_action(row(page, booking), "move")
-    await page.get_by_role("dialog").get_by_role("radio", name="Desk A2").check(force=True)
+    await page.get_by_role("dialog").locator("[name=move-seat]").select_option("A2")
     await called(node, alice, f"/api/v1/bookings/{booking['id']}/move", {"seat_id": "B1"})
     await page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).click()
     await expect(page.get_by_role("alert")).to_contain_text("has just been changed")

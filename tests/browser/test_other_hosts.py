@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from scripts.tools.cluster.cluster import ProcessCluster
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, cell, date_of, day_after
+from tests.browser.booking import bar, cell, close_ticket, date_of, day_after
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import log_in
 from tests.browser.people import PASSWORD, Person
@@ -40,6 +40,7 @@ async def test_expired_session_and_live_events_leave_hung_host(
     try:
         await page.clock.set_fixed_time(datetime.now(UTC) + timedelta(minutes=20))
         await bar(page).get_by_role("button", name="Book", exact=True).click()
+        await close_ticket(page)
         await expect(cell(page, "A2, 10:00", "yours")).to_be_visible()
         await other.call("POST", "/book", {"space": "hq", "seat": "A3", "date": date, "time": "10:00"})
         await expect(cell(page, "A3, 10:00", "taken")).to_be_visible()
@@ -65,6 +66,7 @@ async def test_session_survives_host_failure_and_token_expiry(
         await cell(page, name).click()
         await bar(page).get_by_role("button", name="Book", exact=True).click()
         await expect(bar(page)).to_contain_text("Booked")
+        await close_ticket(page)
         await expect(cell(page, name, "yours")).to_be_visible()
 
     await book("A1, 10:00")

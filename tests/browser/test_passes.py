@@ -8,7 +8,7 @@ from tests.api.conftest import Node
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, open_day, tile
+from tests.browser.booking import bar, close_ticket, open_day, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
@@ -52,6 +52,7 @@ async def test_member_sees_pass_cost_balance_and_ledger(node: Node, open_page: O
     await expect(bar(page).locator("[data-cost]")).to_have_text("Costs 1 desk day. Balance: 1 desk day.")
     await bar(page).locator("button.main").click()
     await expect(bar(page)).to_have_attribute("data-mode", "done")
+    await close_ticket(page)
     await page.get_by_role("radio", name="24 November").check()
     await expect(tile(page, "A1")).to_have_attribute("data-state", "blocked")
     await page.evaluate("location.hash = '#/mine'")

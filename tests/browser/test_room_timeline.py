@@ -72,8 +72,8 @@ async def test_room_is_booked_on_phone_for_now_or_nearest_time(node, open_page):
         ["18:00–19:00", "19:00–20:00", "20:00–21:00"]
     )
     await look(page)
+    await page.locator("[name=slots]").select_option("2")
     await cell(page, "B1", "18:00").tap()
-    await page.locator("dialog [name=slots]").select_option("2")
     await submit(page)
     await expect(cell(page, "B1", "18:00")).to_have_attribute("data-state", "mine")
     assert await own_meetings(office) == [

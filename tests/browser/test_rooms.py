@@ -9,7 +9,7 @@ from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS
 from tests.api.test_rooms import Office
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
+from tests.browser.booking import bar, close_ticket, set_hours, show_timeline, start_chip, tile
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import (
     accept_dates,
@@ -157,13 +157,16 @@ async def test_booking_screen_lists_only_desks_and_books_rooms_from_the_plan(nod
     await draw_plan(node, office)
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone")
     await set_hours(page, "10:00", "11:00")
+    await show_timeline(page)
     await expect(page.locator(".book-tile b")).to_have_text(["Desk A2", "Desk A3"])
     await tile(page, "A2").click()
     await bar(page).locator("button.main").click()
-    await expect(bar(page)).to_have_attribute("data-mode", "done")
+    await close_ticket(page)
     await expect(tile(page, "A3")).to_have_attribute("data-state", "blocked")
+    await page.locator(".book-tabs [data-layout=plan]").click()
     await on_plan(page, "A1").click()
-    await expect_hours(page.locator("dialog"), "10:00", "11:00")
+    await expect(page.locator("dialog")).to_contain_text("10:00–11:00")
+    await expect(page.locator("dialog .time-choice")).to_have_count(0)
     await look(page)
     await invite(page, "bob", "member")
     await submit(page)
@@ -217,10 +220,10 @@ async def test_buffer_between_meetings_blocks_adjacent_slots_except_when_moving_
         chip = start_chip(page, time)
         await expect(chip).to_be_enabled(enabled=is_offered)
     # Room A1 is too small for the attendees.
-    await expect(page.locator("dialog [name=move-seat]")).to_have_count(1)
+    await expect(page.locator("dialog [name=move-seat] option")).to_have_count(1)
 
 
-async def test_offer_for_a_taken_room_opens_the_meeting_dialog(node, open_page):
+async def test_taken_room_on_the_plan_leads_to_the_rooms_at_her_hours(node, open_page):
     office = await Office().open(node)
     taken = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{MONDAY}T10:00:00+03:00"}
     await good(await node.post(BOOKINGS, taken, office.bob), 201)
@@ -228,8 +231,8 @@ async def test_offer_for_a_taken_room_opens_the_meeting_dialog(node, open_page):
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone", language="en")
     await set_hours(page, "10:00", "11:00")
     await on_plan(page, "A1").click()
-    await expect(bar(page).get_by_role("button", name="Wait for")).to_have_text("Wait for this room")
-    await bar(page).get_by_role("button", name="B1 · 10:00–11:00").click()
+    await expect(page.get_by_role("button", name="Wait for")).to_have_text("Wait for this room")
+    await page.locator("[data-room=B1] button").click()
     await page.locator("dialog [name=subject]").fill("Budget")
     await submit(page)
     await expect(page.locator("dialog[open]")).to_have_count(0)
@@ -237,22 +240,21 @@ async def test_offer_for_a_taken_room_opens_the_meeting_dialog(node, open_page):
     assert (booking["subject"], booking["seat_id"], booking["starts_at"][11:16]) == ("Budget", "B1", "10:00")
 
 
-async def test_room_chosen_while_the_whole_day_is_selected_opens_the_meeting_dialog_for_one_slot(
-    node, open_page
-):
+async def test_room_chosen_while_the_whole_day_is_selected_leads_to_the_rooms_for_one_hour(node, open_page):
     office = await Office().open(node)
     await draw_plan(node, office)
     page = await own_screen(node, open_page, f"book?space=hq&date={MONDAY}", device="phone", language="en")
     await page.get_by_role("radio", name="Whole day").check()
     await on_plan(page, "A1").click()
+    await page.locator("[data-room=A1] button").click()
     await page.locator("dialog [name=subject]").fill("Budget")
     await submit(page)
     await expect(page.locator("dialog[open]")).to_have_count(0)
     (booking,) = (await office.get(BOOKINGS, office.alice))["items"]
     assert (booking["subject"], booking["starts_at"][11:16], booking["ends_at"][11:16]) == (
         "Budget",
-        "08:00",
         "09:00",
+        "10:00",
     )
 
 

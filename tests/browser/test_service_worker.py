@@ -8,7 +8,7 @@ from scripts.tools.cluster.cluster import ProcessCluster
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, cell, date_of, day_after
+from tests.browser.booking import bar, cell, close_ticket, date_of, day_after
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, own_screen
 from tests.browser.pages import assert_accessible, log_in, log_out
@@ -76,6 +76,7 @@ async def test_cached_page_opens_and_booking_fails_over_when_node_dies(
     await bar(page).get_by_role("button", name="Book", exact=True).click()
     serving.kill()
     try:
+        await close_ticket(page)
         await expect(cell(page, "A8, 10:00", "yours")).to_be_visible()
         assert len((await person.call("GET", "/api/v1/bookings?status=confirmed"))["items"]) == 1
         await page.reload()

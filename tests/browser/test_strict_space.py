@@ -19,7 +19,7 @@ async def set_policy(node, **policy):
 
 async def move_to(page, date):
     await row_action(page.locator("[data-booking]"), "move")
-    await page.get_by_label("Day", exact=True).fill(date)
+    await page.get_by_label("Another date").fill(date)
     await page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).tap()
 
 

@@ -16,7 +16,7 @@ from tests.api.test_passes import Office
 from tests.api.test_week import SETTINGS, change_seats
 from tests.api.test_who_is_in import VISIBILITY, show_to
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, stage, start_chip
+from tests.browser.booking import bar, close_ticket, stage, start_chip
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action, skip_random_delays
@@ -144,6 +144,7 @@ async def test_team_is_on_the_first_screen_live_and_sitting_near_takes_three_tap
     await phone.tap(bar(page).get_by_role("button", name="Book", exact=True))
     await expect(bar(page)).to_contain_text("Booked: S26 · 09:00–18:00")
     assert (phone.taps, await page.evaluate("scrollY")) == (3, 0)
+    await close_ticket(page)
     await page.get_by_role("link", name="Your week").tap()
     await expect(phone.day(TUESDAY)).to_contain_text("✓ S26")
 
@@ -225,7 +226,7 @@ async def test_deputy_books_from_the_week_and_the_plan_of_the_person_she_represe
     await phone.day(WEDNESDAY).get_by_role("link").tap()
     await phone.page.locator(".book-tile[data-seat=A3]").tap()
     await bar(phone.page).get_by_role("button", name="Book", exact=True).tap()
-    await expect(bar(phone.page)).to_contain_text("For bob ·")
+    await expect(phone.page.locator(".ticket-fact").first).to_contain_text("For bob")
     assert (await desks(office, office.bob))[1:] == [(f"{TUESDAY}T10:00", "B1"), (f"{WEDNESDAY}T10:00", "A3")]
 
 

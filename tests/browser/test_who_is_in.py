@@ -7,11 +7,12 @@ import re
 import pytest
 
 from tests.api.conftest import Node
+from tests.api.test_front_desk import id_of
 from tests.api.test_who_is_in import VISIBILITY, show_to
 from tests.browser.assertions import expect
 from tests.browser.booking import set_hours, tile
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import TUESDAY, booked, own_screen
+from tests.browser.owners import TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, skip_random_delays
 
 SEATS = "/api/v1/admin/spaces/hq/seats"
@@ -36,7 +37,8 @@ async def test_only_opted_in_users_are_shown_by_name(
     await expect(company).to_have_count(1)
     await expect(company).to_contain_text("bob")
     await set_hours(page, "08:00", "10:00")
-    await expect(tile(page, "A2")).to_contain_text("bob")
+    if device == "desktop":
+        await expect(tile(page, "A2")).to_contain_text("bob")
     await expect(page.locator(".book-desk.named .desk-face")).to_have_text("BO")
     await assert_accessible(page)
     await assert_no_sideways_scroll(page)
@@ -44,8 +46,7 @@ async def test_only_opted_in_users_are_shown_by_name(
     near, follow = (
         ("Sit near: bob", "Follow: bob") if language == "en" else ("Сесть рядом: bob", "Подписаться: bob")
     )
-    await page.get_by_role("button", name=near).click()
-    await expect(page.locator(".book-bar[data-mode=choice]")).to_be_visible()
+    await expect(page.get_by_role("button", name=near)).to_have_count(0)  # Bob is a stranger so far.
     await company.get_by_role("button", name=follow).click()
     await expect(page.locator(".toast")).to_be_visible()
     followed = await (await node.get("/api/v1/me/colleagues", alice)).json()
@@ -64,8 +65,12 @@ async def test_only_opted_in_users_are_shown_by_name(
 async def test_colleagues_stand_above_the_plan_and_the_desk_list_beside_it(
     node: Node, open_page: OpenPage
 ) -> None:
-    """Alice has no week, so the day has the whole width of the window."""
-    await node.register("alice")
+    """Alice has no week, because nobody else is in her group. So the day has the whole width of the window."""
+    admin = await node.admin()
+    await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
+    await called(
+        node, admin, "/api/v1/admin/groups/team/members", {"add": [await id_of(node, await node.user())]}
+    )
     bob = await node.user("bob")
     assert (await node.patch(f"{SEATS}/A2", {"x": 0, "y": 0}, await node.admin())).status == 200
     await show_to(node, bob, "everybody")

@@ -28,6 +28,7 @@ async def choose_morning(window: Window, day: str) -> None:
 async def book(window: Window, seat_id: str) -> None:
     await window.click(desk(seat_id, "free"))
     await window.click(".book-bar .main", "Book")
+    await window.click(".ticketed .main", "Done")
     await window.see(desk(seat_id, "mine"))
 
 

@@ -31,6 +31,14 @@ export function loadBundle(name) {
   return load;
 }
 
+/**
+ * The dialogs that the booking screen opens and a first visit does not need. member.js fills this in.
+ * @type {Record<string, (...values: any[]) => any>}
+ */
+export const memberDialogs = {};
+
+export const loadMemberDialogs = () => loadBundle("member").then(() => memberDialogs);
+
 /** @param {Bundle} name */
 async function run(name) {
   const views = new Promise((done) => receivers.set(name, done));

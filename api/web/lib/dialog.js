@@ -1,6 +1,6 @@
 // Dialogs, menus, and the confirmation prompt for unsaved changes.
 
-import { byId, el, find, findAll } from "./dom.js";
+import { byId, el, find, findAll, withTimes } from "./dom.js";
 import { translate } from "./i18n.js";
 import { busy, button, iconButton } from "./ui.js";
 import { guardFields, unsavedIn } from "./unsaved.js";
@@ -87,7 +87,7 @@ function replaceOpenDialog(next) {
  */
 export function dialog({ title, content, actions = [], guarded = false, sticky = false, over = false }) {
   dialogs += 1;
-  const heading = el("h2", { text: title, id: `dialog-${dialogs}` });
+  const heading = el("h2", { id: `dialog-${dialogs}` }, withTimes(title));
   const buttons = actions.map(({ text, kind, act = () => true }) =>
     button(text, async () => ((await act(box)) ?? true) && box.close(), kind),
   );
@@ -213,5 +213,5 @@ export async function confirmDialog(
     [false, refuse],
     [true, confirm, danger ? "danger" : "main"],
   ];
-  return Boolean(await ask(title, el("div", {}, el("p", { text }), content), answers));
+  return Boolean(await ask(title, el("div", {}, el("p", {}, withTimes(text)), content), answers));
 }

@@ -1,7 +1,7 @@
 // UI helpers used by every view: toasts, error messages, busy buttons and empty states.
 
 import { Problem } from "./api.js";
-import { byId, el, find, findAll, icon } from "./dom.js";
+import { byId, el, find, findAll, icon, withTimes } from "./dom.js";
 import { REFUSALS_FOR_FRONT_DESK } from "./facts.js";
 import { knows, translate } from "./i18n.js";
 import { Dismissed, needLogIn } from "./session.js";
@@ -29,7 +29,7 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
     "div",
     { class: `toast ${kind}`, role: kind === "bad" ? "alert" : null },
     icon(kind === "bad" ? "warning" : "check"),
-    el("p", { text }),
+    el("p", {}, withTimes(text)),
   );
   let timer = 0;
   const away = () => {

@@ -3,7 +3,7 @@
 // Inside its SVG group, a desk is centred on (0, 0) and its shorter side has the length SIDE, whatever the plan's unit.
 
 import { fill, svg } from "../dom.js";
-import { centreOf, SIDE, slant } from "./geometry.js";
+import { centreOf, ROOM_SIDES, SIDE, slant } from "./geometry.js";
 
 const SQUARE_FONT = 27; // maximum label font size on a square desk
 const OBLONG_FONT = 37; // maximum label font size on an oblong desk or a room
@@ -11,7 +11,6 @@ const LINE = 1.15; // line height of the label, in em
 const MARK = 0.8; // height in em of the caption below the label, which shows a status
 const FILL = 0.9; // fraction of a desk's width and height that text may use
 const MAX_LINES = 4;
-const ROOM = 1.6; // a seat larger than this multiple of the typical desk side is drawn as a room
 
 /** @type {any} */
 let pen = null;
@@ -58,7 +57,7 @@ export function drawDesk(group, box, label, usual, withChair) {
   const side = Math.min(box.width, box.height);
   const [width, height] = [box.width, box.height].map((each) => (each * SIDE) / side);
   const [cos, sin] = slant(box.turn);
-  const isRoom = side > ROOM * usual;
+  const isRoom = side > ROOM_SIDES * usual;
   const shrink = Math.min(1, usual / side);
   // Return the largest font size at which upright text of `across` × `down` em fits inside the rotated desk.
   const largest = (across, down) =>

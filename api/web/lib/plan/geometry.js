@@ -7,6 +7,8 @@
 
 /** The side length of a desk that has no explicit size, within a grid cell of 100 × 100. */
 export const SIDE = 84;
+/** A seat larger than this multiple of the typical desk's side is a room or a booth. */
+export const ROOM_SIDES = 1.6;
 const MARGIN = (100 - SIDE) / 2;
 
 export const isPlaced = (seat) => Number.isInteger(seat.x) && Number.isInteger(seat.y);

@@ -100,7 +100,7 @@ export class Company {
     const team = new Set(week.data?.days.flatMap((each) => each.team.map(({ login }) => login)));
     const rank = (person) => Number(person.followed) + Number(team.has(person.login));
     const shown = people.toSorted((one, other) => rank(other) - rank(one)).slice(0, this.limit);
-    this.drawNear(shown);
+    if (week.hasTeam) this.drawNear(shown);
     const before = this.rows;
     this.rows = new Map(
       shown.map((person) => {
@@ -153,7 +153,7 @@ export class Company {
   /** Build the button to sit near the colleague with this desk and name, or return null if there is none. */
   nearButton(seatId, name) {
     const person = this.people.find((each) => each.seat_id === seatId && nameOf(each) === name);
-    return person ? this.button(person) : null;
+    return person && this.screen.week.hasTeam ? this.button(person) : null;
   }
 
   row(person) {
@@ -190,7 +190,7 @@ export class Company {
     if (!hours) return;
     const { finder, selection } = this.screen;
     // The user keeps her own hours if the colleague is there during any of them.
-    if (hours.last < selection.hours.first || hours.first > selection.hours.last) selection.setHours(hours);
+    if (hours.last < selection.hours.first || hours.first > selection.hours.last) selection.choose(hours);
     await finder.findNear(person.login);
   }
 

@@ -26,6 +26,9 @@ const WORST_FIRST = ["past", "mine", "closed", "taken", "reserved"];
 const NIGHT_ENDS = "08:00";
 const USUAL_START = "09:00";
 const USUAL_MINUTES = 60;
+const TOO_SOON = "too-late-to-book";
+// The notice period also binds the slots that a booking gains after its own.
+const REFUSALS_OF_LATER_SLOTS = [...REFUSALS_OF_ANY_SLOT, TOO_SOON];
 
 export class Day {
   /** The index of the slot in progress, which a user on site can still book, or -1 if there is none. */
@@ -103,7 +106,7 @@ export class Day {
     const { refusals, maxMinutes } = this.rows[row]?.seat.capacity ? this.ofRooms : this;
     for (let column = first; column <= last; column += 1) {
       const found = refusals[column];
-      if (found && (column === first || REFUSALS_OF_ANY_SLOT.includes(found.code))) return found;
+      if (found && (column === first || REFUSALS_OF_LATER_SLOTS.includes(found.code))) return found;
     }
     if (this.noPass.has(this.rows[row]?.seat.id)) return { code: "no-pass" };
     const isTooLong = (last - first + 1) * this.space.slot_minutes > maxMinutes;
@@ -132,11 +135,11 @@ export class Day {
   }
 
   /**
-   * Return the hours on which a screen opens: the first hour for which `isFree(first, last)` holds, or null if the day
+   * Return the hours on which a screen opens: the first `minutes` for which `isFree(first, last)` holds, or null if the day
    * is over. The early morning comes last, and so does the slot in progress, because booking it checks the user in.
    * If no hour is free, as for a user without a pass, it is the first whose time is allowed in `row` or on any desk.
    */
-  firstFreeHours(isFree, row = -1) {
+  firstFreeHours(isFree, row = -1, minutes = USUAL_MINUTES) {
     const columns = [...this.slots.keys()]
       .slice(this.ahead)
       .filter((at) => dateOf(this.slots[at].starts_at) === this.date);
@@ -144,7 +147,7 @@ export class Day {
       (at) => at !== this.running && clock(this.slots[at].starts_at) >= USUAL_START,
     );
     const starts = [...usual, ...columns];
-    const candidates = [Math.ceil(USUAL_MINUTES / this.space.slot_minutes), 1]
+    const candidates = [Math.ceil(minutes / this.space.slot_minutes), 1]
       .flatMap((slots) => starts.map((first) => ({ first, last: first + slots - 1 })))
       .filter(({ last }) => last < this.slots.length);
     const free = candidates.find(({ first, last }) => isFree(first, last));
@@ -152,9 +155,10 @@ export class Day {
     return free ?? allowed ?? candidates[0] ?? null;
   }
 
-  /** Return the local start and end times of a range of slots, as `between` takes them. */
-  timesOf({ first, last }) {
-    return [clock(this.slots[first].starts_at), clock(this.slots[last].ends_at)];
+  /** Return the slots from `first` that hold so many minutes, as far as the day reaches. */
+  hoursFrom(first, minutes) {
+    const end = first + Math.ceil(minutes / this.space.slot_minutes);
+    return { first, last: Math.min(end, this.slots.length) - 1 };
   }
 
   /** Return the same times of day as `hours` of another Day, or null unless all of them can still be chosen on this day. */
@@ -167,10 +171,29 @@ export class Day {
     return start >= this.ahead && end < this.slots.length ? { first: start, last: end } : null;
   }
 
-  /** Return the most slots that the user's limits allow for one booking of this seat, and at least one. */
-  longest(row) {
+  /**
+   * Return the most slots that the user's limits allow for one booking of this seat. If they allow none, every start is
+   * refused with its reason, and the length has no limit of its own.
+   */
+  longest(row = -1) {
     const { maxMinutes } = this.rows[row]?.seat.capacity ? this.ofRooms : this;
-    return Math.max(1, Math.floor(maxMinutes / this.space.slot_minutes));
+    return Math.floor(maxMinutes / this.space.slot_minutes) || Infinity;
+  }
+
+  /** Return the first slot that is neither past nor inside the notice period. */
+  earliest(row = -1) {
+    let first = this.ahead;
+    while (this.refusal(first, first, row)?.code === TOO_SOON) first += 1;
+    return first;
+  }
+
+  /** Return the limits of the time control, for the seat in `row` or for any desk. A missing pass forbids no time. */
+  limits(row = -1) {
+    const isRefused = (first, last) => {
+      const refusal = this.refusal(first, last, row);
+      return Boolean(refusal) && refusal.code !== "no-pass";
+    };
+    return { earliest: this.earliest(row), longest: this.longest(row), isRefused };
   }
 
   /** Return the name of a visible colleague who has the seat during any of these slots, or "". */
@@ -230,6 +253,12 @@ export class Day {
       (place.space_id && place.space_id !== this.space.id)
       ? null
       : { row, first, last };
+  }
+
+  /** Return whether somebody else has any part of a seat and time on this day. */
+  isTaken(place) {
+    const cells = this.cells(place);
+    return cells !== null && this.has(cells.row, cells.first, cells.last, "taken");
   }
 
   /** Return a seat's combined state over a range of slots: the most restrictive state among its cells. */
@@ -354,7 +383,10 @@ function withNext(day, next, until) {
   )
     return day;
   const count = next.slots.filter(({ starts_at: from }) => from.slice(0, 16) < until).length;
-  const joined = (name) => day[name] && [...day[name], ...(next[name] ?? []).slice(0, count)];
+  const joined = (name) => [
+    ...(day[name] ?? day.slots.map(() => null)),
+    ...(next[name] ?? []).slice(0, count),
+  ];
   return {
     ...day,
     refusals: joined("refusals"),
@@ -372,18 +404,34 @@ function withNext(day, next, until) {
 /**
  * Fetch a space's availability from the start of a date, as {body, index}. A booking may cross midnight, so while the
  * space stays open the slots continue up to `until`, a local date and time that defaults to the next morning.
+ *
+ * The limits in it are the user's, or a new member's for a visitor, or those of changing the booking `bookingId`.
  * @param {any} space
  * @param {string} date
- * @param {{ until?: string, signal?: AbortSignal }} options
+ * @param {{ until?: string, signal?: AbortSignal, bookingId?: string }} options
  */
-export async function readSlots(space, date, { until = `${daysAfter(date, 1)}T${NIGHT_ENDS}`, signal } = {}) {
+export async function readSlots(
+  space,
+  date,
+  { until = `${daysAfter(date, 1)}T${NIGHT_ENDS}`, signal, bookingId } = {},
+) {
   const dates = [date];
   for (let last = date; opensThrough(space, last) && `${daysAfter(last, 1)}T00:00` < until; dates.push(last))
     last = daysAfter(last, 1);
   const path = `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=`;
-  const answers = await Promise.all(dates.map((day) => apiRequest("GET", path + day, { signal })));
+  const read = (query) => apiRequest("GET", path + query, { signal });
+  const readForMove = (day) =>
+    read(`${day}&booking_id=${bookingId}`).catch(async (problem) => {
+      if (problem.status !== 422) throw problem;
+      // A node on an older release refuses the parameter, and its limits of a new booking do not apply.
+      const { body, index } = await read(day);
+      return { body: { date: body.date, slots: body.slots, seats: body.seats }, index };
+    });
+  const answers = await Promise.all(dates.map(bookingId ? readForMove : read));
   return {
-    body: answers.map(({ body }) => body).reduce((day, next) => withNext(day, next, until)),
+    body: answers
+      .map(({ body }) => ({ ...body, ...body.new_member }))
+      .reduce((day, next) => withNext(day, next, until)),
     index: Math.min(...answers.map(({ index }) => index)),
   };
 }
@@ -400,13 +448,6 @@ export function firstOpen(space, from = today(space.timezone)) {
 /** Return the date on which a screen for booking opens: `wanted`, unless that is missing or over. */
 export const chosenDate = (space, wanted) =>
   isDate(wanted) && wanted >= today(space.timezone) ? wanted : firstOpen(space);
-
-/** Parse an address's `hours`, such as "14:00-16:00", into a start and an end time. Return null for anything else. */
-export function chosenTimes(hours = "") {
-  const times = hours.split("-");
-  const isTime = (text) => /^(([01]\d|2[0-3]):[0-5]\d|24:00)$/.test(text);
-  return times.length === 2 && times.every(isTime) ? times : null;
-}
 
 /** Return whether a selection includes the given cell. */
 export const covers = ({ row, first, last }, atRow, column) =>

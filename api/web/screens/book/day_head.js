@@ -1,7 +1,7 @@
 // The top of Book and Rooms: the space's address and opening hours, and the date picker.
 
 import { DatePicker, dayInWords, monthOf, weekdayOf } from "../../lib/date_picker.js";
-import { el, inSteps } from "../../lib/dom.js";
+import { el, fill, inSteps, withTimes } from "../../lib/dom.js";
 import { deskPolicy } from "../../lib/policies.js";
 import { isAdmin, user } from "../../lib/session.js";
 import { browserTimeFormat, daysAfter, today } from "../../lib/time.js";
@@ -37,7 +37,7 @@ export class DayHead {
 
   /** Show a date. The dates on offer end at the horizon of `policy`, which does not bind administrators. */
   draw(space, date, policy = deskPolicy(space, user())) {
-    this.about.textContent = aboutSpace(space, date);
+    fill(this.about, withTimes(aboutSpace(space, date)));
     this.title.textContent = dayInWords(date);
     const first = today(space.timezone);
     const horizon = isAdmin() ? null : policy?.horizon_days;

@@ -16,11 +16,11 @@ const hueOf = (name) => [...name].reduce((sum, letter) => (sum * 3 + letter.code
 export const face = (name) =>
   el("i", { class: "face", "aria-hidden": "true", text: initialsOf(name), data: { hue: hueOf(name) } });
 
-/** Build the initials for the middle of a desk on the plan, in the units of `drawDesk`. */
-export const deskFace = (name) =>
+/** Build the initials for the middle of a desk on the plan, in the units of `drawDesk` times `scale`. */
+export const deskFace = (name, scale) =>
   svg(
     "g",
-    { class: "desk-face", "data-hue": hueOf(name) },
+    { class: "desk-face", "data-hue": hueOf(name), transform: `scale(${scale})` },
     svg("circle", { r: 40 }),
     svg("text", { text: initialsOf(name) }),
   );

@@ -65,7 +65,6 @@ export class DayFeed {
     /** @type {any[]} */
     const missed = [];
     this.missed = missed;
-    screen.note();
     if (screen.day && screen.day.date !== date) this.setOutdated(true);
     stage.node.setAttribute("aria-busy", "true");
     let day;
@@ -104,6 +103,7 @@ export class DayFeed {
     for (const event of missed) this.onEvent(event);
     this.reloadAtNextSlot();
     screen.company?.dayLoaded();
+    screen.actions.goOn();
     if (isFirst) await stage.unfold();
   }
 

@@ -255,7 +255,7 @@ export class Grid {
     while (
       end !== to &&
       this.selection.can(row, end + step) &&
-      Math.abs(end + step - from) < this.selection.longest()
+      Math.abs(end + step - from) < this.day.longest(row)
     )
       end += step;
     this.selection.choose({ row, first: Math.min(from, end), last: Math.max(from, end) });
@@ -274,7 +274,7 @@ export class Grid {
   /** Handle a click or tap on a cell: start a selection, extend it to this cell, or clear a single-cell selection. */
   pick(row, column) {
     if (!this.selection.can(row, column)) {
-      this.selection.explain(row, column);
+      this.selection.pressCell(row, column);
       return;
     }
     const { chosen } = this;
@@ -282,7 +282,7 @@ export class Grid {
       const inside = chosen.first <= column && column <= chosen.last;
       if (inside && chosen.first === chosen.last) {
         this.anchor = null;
-        this.selection.choose(null);
+        this.selection.dismiss();
         return;
       }
       if (!inside) {
@@ -301,7 +301,7 @@ export class Grid {
   reaches(row, from, to) {
     for (let at = Math.min(from, to); at <= Math.max(from, to); at += 1)
       if (!this.selection.can(row, at)) return false;
-    return Math.abs(to - from) < this.selection.longest();
+    return Math.abs(to - from) < this.day.longest(row);
   }
 
   press(event) {

@@ -3,14 +3,14 @@
 // - day_head.js, time_choice.js, filters.js: pickers for the date, hours and kind of desk.
 // - feed.js, day.js: the day's slots, kept current by events.
 // - stage.js: the floor plan, the desk list or the timeline.
-// - selection.js, finder.js: the chosen hours, and the chosen or suggested desk.
-// - action_bar.js, actions.js, requests.js: booking the selection.
+// - choice.js: what the user has chosen.
+// - selection.js, finder.js, best_desk.js: the hours and the desk that the screen offers for that choice.
+// - action_bar.js, actions.js, requests.js, ticket.js: booking the selection.
 // - member.js: features for logged-in users, such as results, own bookings, "Who's in" and the week (../week/).
 //
 // A member's week stands beside the day. A narrow screen shows the week alone, or the day if the address has a date.
 //
-// Anonymous visitors can browse everything. Their selection survives a login, because it is stored as a prepared
-// request (requests.js).
+// Anonymous visitors can browse everything. Their choice survives a login, because the address holds it.
 
 import { onConnection, Problem } from "../../lib/api.js";
 import { pause } from "../../lib/clock.js";
@@ -19,11 +19,11 @@ import { translate } from "../../lib/i18n.js";
 import { note, route } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { currentSpace, spacesToChoose } from "../../lib/spaces.js";
-import { dateOf } from "../../lib/time.js";
 import { busy, empty, problemText } from "../../lib/ui.js";
 import { ActionBar } from "./action_bar.js";
-import { BookingActions, unfinishedChoice } from "./actions.js";
-import { chosenDate, chosenTimes } from "./day.js";
+import { BookingActions } from "./actions.js";
+import { Choice } from "./choice.js";
+import { chosenDate } from "./day.js";
 import { DayHead } from "./day_head.js";
 import { DayFeed } from "./feed.js";
 import { Filters } from "./filters.js";
@@ -36,6 +36,9 @@ import { TimeChoice } from "./time_choice.js";
 
 const RETRY_MS = 3_000;
 
+/** @type {Choice | null} The choice that is not booked yet. It returns when the user comes back from another screen. */
+let openChoice = null;
+
 class Screen {
   /** @type {any} */
   day = null;
@@ -45,7 +48,7 @@ class Screen {
   preferences = null;
   /** @type {any} The member's week, or null for a visitor. */
   week = null;
-  isDateChosen = false; // Only a date that the user has chosen goes into the address.
+  choice = new Choice();
   /** @type {(() => unknown)[]} */
   stops = [];
   gone = false;
@@ -55,7 +58,7 @@ class Screen {
     this.feed = new DayFeed(this);
     this.selection = new Selection(this);
     this.head = new DayHead((date) => this.visit(date));
-    this.time = new TimeChoice((hours, part) => this.selection.setHours(hours, part), {
+    this.time = new TimeChoice((hours, tapped) => this.selection.setHours(hours, tapped), {
       counts: "desks",
       offersFull: true,
     });
@@ -85,8 +88,8 @@ class Screen {
       fill(this.container, el("h1", { text: translate("book.title") }), empty(translate("book.no-spaces")));
       return () => {};
     }
-    const before = unfinishedChoice();
-    this.selection.wished = chosenTimes(parameters.hours);
+    const isBare = !parameters.date && !parameters.hours && !parameters.desk;
+    this.choice = (isBare && openChoice) || new Choice(parameters);
     const stop = () => {
       this.gone = true;
       for (const each of this.stops) each();
@@ -96,12 +99,13 @@ class Screen {
     this.space = await this.retrying(currentSpace);
     await this.head.prepare(this.space);
     if (!this.container.isConnected) return stop; // The user has navigated to another screen in the meantime.
-    this.date = chosenDate(this.space, parameters.date ?? dateOf(before?.place.starts_at ?? ""));
-    this.isDateChosen = this.date === parameters.date || Boolean(before?.sent);
+    this.date = chosenDate(this.space, this.choice.date);
+    const hasDate = this.date === parameters.date || Boolean(this.actions.unfinished);
     fill(this.container, el("h1", { class: "unseen", text: translate("book.title") }));
-    if (this.week && showWeekAlone(this)) return stop;
+    if (this.week && showWeekAlone(this, hasDate)) return stop;
     this.mount();
     if (this.week) showWeekBeside(this);
+    this.note();
     this.head.draw(this.space, this.date);
     this.stops.push(
       this.feed.start(),
@@ -110,10 +114,6 @@ class Screen {
       onConnection((connection) => this.actions.connectionChanged(connection)),
     );
     await busy(null, () => this.feed.load());
-    if (before && this.day && this.container.isConnected) {
-      this.actions.goOn(before);
-      this.selection.suggest();
-    }
     if (this.week) attach(this);
     return stop;
   }
@@ -146,6 +146,7 @@ class Screen {
       this.stage.notice,
       this.stage.nothing,
       this.stage.node,
+      this.bar.fold,
       this.announcement,
       this.bar.node,
     );
@@ -154,28 +155,38 @@ class Screen {
   /** Switch to another date. */
   async visit(date) {
     this.date = date;
-    this.isDateChosen = true;
-    this.selection.release();
+    this.choice.date = date;
+    this.selection.offeredId = "";
+    this.selection.lostId = "";
+    if (!this.actions.sending && this.bar.mode !== "unknown") this.selection.release();
+    this.note();
     this.head.draw(this.space, date);
     await busy(null, () => this.feed.load());
-    this.selection.suggest();
+    if (!this.bar.mode) this.selection.offer();
+  }
+
+  /** End the choice once it is booked, so that the next visit to this screen starts afresh. */
+  finish() {
+    openChoice = null;
   }
 
   /** Put the user's choices into the address. A visitor who has chosen nothing gets her usual space when she logs in. */
   note() {
-    const isSpaceChosen = this.isDateChosen || route().parameters.space;
+    const isSpaceChosen = this.choice.date || route().parameters.space;
     note("book", {
       space: isSpaceChosen ? this.space.id : null,
-      date: this.isDateChosen ? this.date : null,
-      hours: this.selection.wished?.join("-"),
+      ...this.choice.parameters,
+      for: this.week?.whom || null,
     });
+    openChoice = this.choice;
     this.week?.mark(this.date);
   }
 
-  /** Render a day from scratch, restoring the current selection if possible. */
+  /** Render a day from scratch, and offer the user's choice on it. */
   render(day) {
-    const { cells } = this.selection;
-    const place = cells && (this.actions.place ?? this.day.place(cells.row, cells.first, cells.last));
+    const { actions, bar, selection } = this;
+    const { cells } = selection;
+    const place = cells && this.day.place(cells.row, cells.first, cells.last);
     const before = this.day;
     this.day = day;
     this.selection.reset(before);
@@ -185,10 +196,11 @@ class Screen {
     this.time.node.hidden = !hasChoice;
     this.tools.hidden = !hasChoice;
     this.stage.render();
-    if (place) this.selection.restore(day.cells(place));
-    this.selection.suggest();
-    const isReplaced = place && JSON.stringify(place) !== JSON.stringify(this.actions.place);
-    if (isReplaced) this.bar.holdTaps();
+    if (actions.sending) actions.markSending(day.cells(actions.place));
+    if (![null, "choice", "full"].includes(bar.mode)) return;
+    if (place && day.isTaken(place)) selection.lostId = place.seat_id;
+    selection.offer();
+    if (place && !actions.isOffered(place)) bar.holdTaps();
   }
 
   /** Return the label of a seat and time, such as "A3 · 10:00–12:00". */

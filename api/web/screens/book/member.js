@@ -27,7 +27,7 @@ export async function loadWeek(screen, whom = "") {
   forWhom.addEventListener("change", async () => {
     screen.selection.dismiss();
     await week.show(week.spaceId, forWhom.value);
-    screen.selection.suggest();
+    screen.selection.offer();
   });
   week.choices.append(forWhom);
 }
@@ -37,10 +37,10 @@ function onWidth(screen, listener) {
   screen.stops.push(() => WIDE.removeEventListener("change", listener));
 }
 
-/** On a narrow screen, show only the week if the member has one and no date is chosen. Return whether it is shown. */
-export function showWeekAlone(screen) {
+/** On a narrow screen, show only the week if the member has one and the address has no date. Return whether it is shown. */
+export function showWeekAlone(screen, hasDate) {
   const { container, week } = screen;
-  if (WIDE.matches || screen.isDateChosen || !week.isWanted) return false;
+  if (WIDE.matches || hasDate || !week.isWanted) return false;
   container.append(week.node);
   onWidth(screen, () => go("book", { space: week.spaceId, date: screen.date }));
   return true;
@@ -75,7 +75,7 @@ export function attach(screen) {
 export function noticeText(screen) {
   const { bar, day, feed, selection } = screen;
   const { first, last } = selection.hours;
-  const refusal = !["done", "choice"].includes(bar.mode) && day.refusal(first, last);
+  const refusal = !["done", "choice", "full"].includes(bar.mode) && day.refusal(first, last);
   if (!refusal) return "";
   const [own] = feed.ownDuring(first, last);
   const isSeated = own && refusal.code === "seated-elsewhere";

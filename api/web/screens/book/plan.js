@@ -149,7 +149,8 @@ export class Plan {
         const build = () => {
           const group = svg("g", { class: "book-desk", "data-row": row });
           const mark = drawDesk(group, boxes[at], seat.label, usual, hasChair(boxes[at], turned, picture));
-          return { group, mark, title: group.appendChild(svg("title")), look: "" };
+          const faceScale = usual / usualSide([boxes[at]]); // A face has one size, whatever its desk's.
+          return { group, mark, faceScale, title: group.appendChild(svg("title")), look: "" };
         };
         return [row, { box: boxes[at], build, desk: here.length > MAX_DETAILED ? null : build() }];
       }),
@@ -231,7 +232,7 @@ export class Plan {
       desk.group.classList.toggle("dim", dim);
       desk.group.classList.toggle("named", Boolean(name));
       desk.face?.remove();
-      desk.face = name ? desk.group.appendChild(deskFace(name)) : null;
+      desk.face = name ? desk.group.appendChild(deskFace(name, desk.faceScale)) : null;
       desk.mark(chosen ? "✓" : (GLYPHS[state] ?? "–"));
       const words = [translate(`book.state.${state}`), name].filter(Boolean).join(", ");
       desk.title.textContent = `${this.day.rows[row].seat.label}: ${words}`;

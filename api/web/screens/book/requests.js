@@ -1,6 +1,6 @@
 // The booking screen's API requests, with retries that never book twice.
 //
-// A selection gets its Idempotency-Key in `choose` and keeps it until a response arrives (see `pending` in lib/api.js).
+// A confirmed selection gets its Idempotency-Key in `choose` and keeps it until a response arrives (see `pending` in lib/api.js).
 // A second click, a page reload or a retry after a node crash sends the same key. The outcome of an unanswered request
 // is never guessed; the request is sent again.
 
@@ -19,7 +19,7 @@ export const wish = ({ space_id, seat_id, starts_at, slots }, whom) =>
   filled({ space_id, seat_id, starts_at, slots, user_id: whom });
 
 /**
- * Prepare the request that the confirm button will send: a single booking, a series (`repeat` is its rule) or a move (`moving`).
+ * Prepare the request that the user has confirmed: a single booking, a series (`repeat` is its rule) or a move (`moving`).
  * `whom` is the id of a represented user to book for. A null `place` discards the prepared request.
  * @param {any} place
  * @param {{ repeat?: string, moving?: any, whom?: string, exceptions?: any[] }} options
@@ -86,19 +86,19 @@ export const only = (having) =>
   Object.fromEntries(Object.entries(having).filter(([, wanted]) => wanted.length));
 
 /**
- * Fetch free seats at the given local time in each space, ranked by the user's habits and favourites. `scope` may
- * contain a `space_id` and a username to sit `near`.
+ * Fetch free seats at the given local time in a space, ranked by the user's habits and favourites. `scope` has the
+ * `space_id`, and may have a username to sit `near`.
  */
 export async function best({ starts_at: from, slots, here }, having, scope) {
   const { items } = await api.get("/api/v1/suggestions", {
     ...scope,
-    here: here && Boolean(scope.space_id),
+    here,
     date: dateOf(from),
     time: clock(from),
     slots,
     ...only(having), // URLSearchParams joins arrays with commas.
   });
-  return items.map((each) => ({ ...each, slots }));
+  return items;
 }
 
 /**

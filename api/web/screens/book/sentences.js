@@ -39,9 +39,18 @@ export function summaryOf(place) {
 /** Say that the user has this booking in another space. */
 export const elsewhereText = (booking) => translate("book.elsewhere", { space: spaceName(booking.space_id) });
 
-/** Say that the page has replaced the start and end times that the user selected. */
-export const unmetText = (times) =>
-  translate("book.other-hours", { hours: times.map((time) => timeName(time)).join("–") });
+/** Say why a seat cannot be had during these slots. The seat may be missing from the day. */
+export function unavailableText(day, seatId, { first, last }) {
+  const row = day.rowOf.get(seatId);
+  const seat = labelOf(day.space.id, seatId);
+  const state = row === undefined ? "closed" : day.over(row, first, last);
+  if (state === "closed") return translate("book.is-closed", { seat });
+  if (state === "reserved") {
+    const groups = day.whose(row)?.groups.map((group) => group.name);
+    return translate("book.is-reserved", { seat, groups: groups?.join(", ") });
+  }
+  return translate("book.is-taken", { seat });
+}
 
 /** Return a space's address and its opening hours on a date, and its time zone if the browser has another. */
 export function aboutSpace(space, date) {

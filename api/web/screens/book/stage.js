@@ -1,6 +1,6 @@
 // The area of the booking screen that shows the desks. A space with a floor plan opens on the plan, with the desk list
-// beside or below it for keyboard and screen reader users. The other layout is the timeline, which phones do not
-// offer.
+// beside or below it for keyboard and screen reader users. The other layout is the timeline. A phone shows either the
+// plan or the list.
 //
 // Only visible desks are built, one page at a time, and updates touch only the elements that changed.
 
@@ -56,7 +56,7 @@ export class Stage {
       "div",
       { class: "segmented book-tabs", role: "group", "aria-label": translate("book.layout"), hidden: true },
       this.tab("plan", "map", translate("book.plan")),
-      this.tab("grid", "list", translate("book.timeline")),
+      this.tab("grid", "list", ""),
     );
     this.count = el("span", { class: "book-count", role: "status" });
     this.notice = el("p", { class: "book-notice", role: "status" });
@@ -91,8 +91,8 @@ export class Stage {
       () => this.layOutPlan(day),
       () => {
         this.list.render(day);
-        if (this.plan.width || PHONE.matches)
-          for (const row of [...day.rows.keys()].slice(0, LIST_PAGE)) this.list.build(row);
+        const showsList = PHONE.matches ? !this.plan.width : this.plan.width;
+        if (showsList) for (const row of [...day.rows.keys()].slice(0, LIST_PAGE)) this.list.build(row);
       },
       () => translate("book.free-of", { count: 0 }),
     );
@@ -120,7 +120,7 @@ export class Stage {
     if (!this.plan.isFresh || this.map.hidden) return;
     const own = day.rows.findIndex(({ seat, states }) => !seat.capacity && states.includes("mine"));
     this.plan.openOn(
-      [selection.cells?.row, own, day.rowOf.get(week?.data?.usual_seat_id), ...this.list.shown],
+      [selection.cells?.row, own, day.rowOf.get(week?.data?.usual_seat_id), ...this.deskRows],
       PHONE.matches,
     );
   }
@@ -135,7 +135,7 @@ export class Stage {
     const { day, selection } = this.screen;
     this.layOutPlan(day);
     const hasPlan = Boolean(selection.hours) && this.plan.width > 0;
-    const layout = hasPlan && (PHONE.matches || localStorage.getItem(LAYOUT) !== "grid") ? "plan" : "grid";
+    const layout = hasPlan && localStorage.getItem(LAYOUT) !== "grid" ? "plan" : "grid";
     const wantsGrid = layout === "grid" && !PHONE.matches && Boolean(selection.hours);
     if (wantsGrid) this.grid ??= new Grid(selection);
     this.map.hidden = layout !== "plan";
@@ -154,12 +154,17 @@ export class Stage {
     const click = () => {
       localStorage.setItem(LAYOUT, layout);
       this.render();
+      if (this.screen.bar.mode === "choice") this.screen.selection.offer();
     };
-    return button([icon(drawing), text], click, "", { data: { layout } });
+    return button([icon(drawing), el("span", { text })], click, "", { data: { layout } });
   }
 
   drawTabs(hasPlan, layout) {
-    this.tabs.hidden = !hasPlan || PHONE.matches;
+    this.tabs.hidden = !hasPlan;
+    setText(
+      find(this.tabs, "[data-layout=grid] span"),
+      translate(PHONE.matches ? "book.list" : "book.timeline"),
+    );
     for (const tab of findAll(this.tabs, "button"))
       tab.setAttribute("aria-pressed", String(tab.dataset.layout === layout));
   }
@@ -179,17 +184,30 @@ export class Stage {
       setText(this.notice, "");
       return;
     }
+    const listed = this.listedRows();
     const rows =
       this.view === this.list
-        ? this.list.best(this.deskRows, hours, this.pages * LIST_PAGE)
-        : this.deskRows.slice(0, this.pages * GRID_PAGE);
-    const isKept = cells && this.matching.includes(cells.row);
-    if (isKept && !rows.includes(cells.row)) rows.unshift(cells.row);
+        ? this.list.best(listed, hours, this.pages * LIST_PAGE)
+        : listed.slice(0, this.pages * GRID_PAGE);
+    if (listed.includes(cells?.row) && !rows.includes(cells.row)) rows.unshift(cells.row);
     this.view.show(rows, hours);
-    this.more.hidden = rows.length >= this.deskRows.length;
-    setText(this.more, translate("book.more-seats", { count: this.deskRows.length - rows.length }));
-    if (cells && !isKept) selection.choose(null);
-    else this.update();
+    this.more.hidden = rows.length >= listed.length;
+    setText(this.more, translate("book.more-seats", { count: listed.length - rows.length }));
+    this.update();
+  }
+
+  /** Return the rows of the list or the timeline. Below a phone's plan, they are the desks that it lacks, or a search's results. */
+  listedRows() {
+    const { day, filters } = this.screen;
+    const repeatsPlan = PHONE.matches && !this.map.hidden && !filters.search.value;
+    return repeatsPlan ? this.deskRows.filter((row) => !isPlaced(day.rows[row].seat)) : this.deskRows;
+  }
+
+  /** Build the action bar's button that brings the desks into a phone's view. */
+  jumpButton() {
+    const [drawing, key] = this.map.hidden ? ["list", "book.seats"] : ["map", "book.plan"];
+    const jump = () => this.screen.tools.scrollIntoView({ block: "start" });
+    return button([icon(/** @type {any} */ (drawing)), translate(key)], jump, "book-jump");
   }
 
   whyNothing() {
@@ -228,9 +246,8 @@ export class Stage {
     time.draw({
       day,
       hours,
-      longest: selection.longest(),
+      ...(this.screen.week?.whom ? {} : day.limits()),
       countFree: (first, last) => freeDesks(first, last).length,
-      isRefused: (first, last) => day.refusalOfTime(first, last),
     });
     this.view.select(cells, hours);
     setText(this.notice, noticeText(this.screen));

@@ -2,7 +2,7 @@
 // the space's policy. The cost is in ../passes/cost.js.
 
 import { clusterNow } from "../../lib/clock.js";
-import { el } from "../../lib/dom.js";
+import { el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isApproved } from "../../lib/policies.js";
 import { user } from "../../lib/session.js";
@@ -35,6 +35,15 @@ function sitNowText(place) {
     : translate("book.sit-now-hint");
 }
 
+/** Return whether a visitor would need a pass for this seat, or for any desk. A new account has none. */
+export function visitorNeedsPass({ space_id: spaceId, seat_id: seatId }) {
+  const { policy, seats, zone_rules: zoneRules } = spaceOf(spaceId);
+  const zone = seats.find(({ id }) => id === seatId)?.zone;
+  const isPaid =
+    policy.passes_required || zoneRules.some((rule) => rule.passes_required && rule.zone === zone);
+  return !user() && isPaid;
+}
+
 /** Return the terms of a booking of this seat and time, one on each line, or "" if there are none. */
 export function termsText(place) {
   const sentences = [];
@@ -61,7 +70,7 @@ export function summaryLines(cost) {
     /** Show a seat and time with its terms, or with the `obstacle` to booking it. */
     show(place, obstacle = "") {
       const space = spaceOf(place.space_id);
-      what.textContent = placeOf(space, dateOf(place.starts_at), place);
+      fill(what, withTimes(placeOf(space, dateOf(place.starts_at), place)));
       what.hidden = !place.seat_id;
       when.textContent = `${whenOf(space, place)} · ${space.name}`;
       terms.textContent = obstacle || termsText(place);

@@ -1,13 +1,16 @@
 // The time control of every screen and dialog that books: a duration, then the start times, each with the number of
 // seats that are free for that long. The owner keeps the chosen hours, and draws the control again when they change.
+// The limits come from `Day.limits`.
 
 import { choice, el, fill, find, icon, setText } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { pick } from "../../lib/picks.js";
-import { dateOf, durationName, shortTime } from "../../lib/time.js";
+import { clock, dateOf, durationName, shortTime } from "../../lib/time.js";
+import { button } from "../../lib/ui.js";
 
-export const WHOLE_DAY = { starts: "00:00", ends: "24:00" };
+const WHOLE_DAY = { starts: "00:00", ends: "24:00" };
 const USUAL_MINUTES = [30, 60, 120, 180, 240];
+const MORNING = "07:00"; // Where a day begins at midnight, earlier starts are folded, so that the daytime is in view.
 const MAX_USUAL = 4; // With the whole day and the dropdown, so many durations fill a phone's row.
 
 /**
@@ -17,7 +20,7 @@ const MAX_USUAL = 4; // With the whole day and the dropdown, so many durations f
  * @property {import("./day.js").Day} day
  * @property {Hours} hours the chosen hours
  * @property {(first: number, last: number) => number} countFree the number of seats that are free for these slots
- * @property {(first: number, last: number) => any} [isRefused] the user's limit that forbids these slots, if any
+ * @property {(first: number, last: number) => boolean} [isRefused] whether a limit forbids these slots
  * @property {number} [earliest] the first slot to offer; by default the first that is not past
  * @property {number} [longest] the most slots that a booking may have
  */
@@ -31,13 +34,15 @@ export class TimeChoice {
   durations = [];
   /** @type {any} The duration that the user picked last. Two chips can mean the same hours. */
   picked = null;
-  drawn = { durations: "", starts: "", first: -1 };
+  showsNight = false;
+  earlier = button(translate("time.earlier"), () => this.unfoldNight(), "quiet time-earlier");
+  drawn = { durations: "", starts: "" };
 
   /**
-   * `onChange(hours, part)` is called with the user's choice; `part` is {starts, ends} if she picked a part of the day.
+   * `onChange(hours, tapped)` reports a tap; `tapped` is "start", "length", or {starts, ends} for a part of the day.
    * `counts` says what the numbers count; a control for one seat has none. With `offersFull`, a start without a free
    * seat can be picked too, as for the waitlist.
-   * @param {(hours: Hours, part?: any) => unknown} onChange
+   * @param {(hours: Hours, tapped: any) => unknown} onChange
    * @param {{ counts?: "desks" | "rooms", offersFull?: boolean }} options
    */
   constructor(onChange, { counts, offersFull = false } = {}) {
@@ -55,7 +60,6 @@ export class TimeChoice {
       group(translate("mine.length"), this.lengths),
       group(translate("mine.time"), this.starts),
     );
-    new ResizeObserver(() => this.revealStart()).observe(this.starts);
   }
 
   /** The chosen duration, in slots. */
@@ -65,10 +69,7 @@ export class TimeChoice {
 
   /** @param {Offer} offer */
   draw(offer) {
-    const isTooSoon = (at) => offer.isRefused?.(at, at)?.code === "too-late-to-book";
-    let earliest = offer.earliest ?? offer.day.ahead;
-    while (earliest < offer.day.slots.length && isTooSoon(earliest)) earliest += 1;
-    this.offer = { longest: Infinity, ...offer, earliest };
+    this.offer = { longest: Infinity, earliest: offer.day.ahead, ...offer };
     this.drawDurations();
     this.drawStarts();
   }
@@ -82,12 +83,12 @@ export class TimeChoice {
       return;
     }
     const first = Math.min(hours.first, day.slots.length - duration.slots);
-    this.onChange({ first, last: first + duration.slots - 1 });
+    this.onChange({ first, last: first + duration.slots - 1 }, "length");
   }
 
   drawDurations() {
     const { day, earliest, hours, longest } = this.offer;
-    const most = Math.max(this.slots, Math.min(longest, day.slots.length - earliest));
+    const most = Math.max(1, Math.min(longest, day.slots.length - Math.min(earliest, hours.first)));
     const durations = durationsOf(day, earliest, most);
     const state = JSON.stringify([durations, most]);
     if (state !== this.drawn.durations) {
@@ -111,8 +112,9 @@ export class TimeChoice {
   }
 
   durationChip(duration) {
-    const change = () => this.pickDuration(duration);
-    const chip = pick({ name: `duration-${this.id}`, on: { change } }, duration.name);
+    // A tap on the checked chip counts too, because the page may have checked it in place of her choice.
+    const click = () => this.pickDuration(duration);
+    const chip = pick({ name: `duration-${this.id}`, on: { click } }, duration.name);
     chip.classList.toggle("named", Boolean(duration.hours));
     return chip;
   }
@@ -139,10 +141,16 @@ export class TimeChoice {
       fill(
         this.starts,
         columns.map((first) => this.startChip(first)),
+        this.earlier,
       );
     }
+    const timeOf = (first) => clock(day.slots[first].starts_at);
+    this.showsNight ||= timeOf(hours.first) < MORNING;
+    const foldsNight = !this.showsNight && timeOf(columns[0]) === "00:00" && columns[0] !== day.running;
+    this.earlier.hidden = !foldsNight;
     for (const [at, first] of columns.entries()) {
       const chip = this.starts.children[at];
+      chip.toggleAttribute("hidden", foldsNight && timeOf(first) < MORNING);
       const last = first + this.slots - 1;
       const count = countFree(first, last);
       const isForbidden = Boolean(isRefused?.(first, last));
@@ -153,16 +161,20 @@ export class TimeChoice {
       chip.classList.toggle("full", isFull);
       setText(find(chip, "small"), isForbidden ? "—" : this.countText(count));
     }
-    if (hours.first !== this.drawn.first) requestAnimationFrame(() => this.revealStart());
-    this.drawn.first = hours.first;
+  }
+
+  unfoldNight() {
+    this.showsNight = true;
+    this.drawStarts();
+    find(this.starts, "input:enabled")?.focus();
   }
 
   startChip(first) {
     const { slots, running } = this.offer.day;
-    const change = () => this.onChange({ first, last: first + this.slots - 1 });
+    const click = () => this.onChange({ first, last: first + this.slots - 1 }, "start");
     const name = first === running ? translate("book.now") : shortTime(slots[first].name);
     return pick(
-      { name: `start-${this.id}`, value: slots[first].starts_at, on: { change } },
+      { name: `start-${this.id}`, value: slots[first].starts_at, on: { click } },
       `${name} `,
       el("small"),
     );
@@ -171,16 +183,6 @@ export class TimeChoice {
   countText(count) {
     if (!count) return translate("book.state.taken");
     return this.counts ? translate(`time.free.${this.counts}`, { count }) : "";
-  }
-
-  /** Scroll a long list of start times to the chosen one, without moving the page. */
-  revealStart() {
-    const { starts } = this;
-    const chip = find(starts, ":checked")?.parentNode;
-    if (!chip) return;
-    const top = chip.offsetTop - starts.scrollTop;
-    const isInView = top >= 0 && top + chip.offsetHeight <= starts.clientHeight;
-    if (!isInView) starts.scrollTop = chip.offsetTop - chip.offsetHeight / 2;
   }
 }
 

@@ -73,9 +73,8 @@ export class SeatOffer {
     this.time.draw({
       day,
       hours,
-      longest: day.longest(row),
+      ...day.limits(row),
       countFree: (first, last) => Number(day.isVacant(row, first, last)),
-      isRefused: (first, last) => day.refusal(first, last, row),
     });
     const obstacle = obstacleText(day, { row, ...hours });
     this.summary.show(place, obstacle);

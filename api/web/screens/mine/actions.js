@@ -2,7 +2,7 @@
 
 import { clusterNow } from "../../lib/clock.js";
 import { ask, confirmDialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath, seriesPath, waitlistPath } from "../../lib/requests.js";
 import { clock, dateOf } from "../../lib/time.js";
@@ -107,7 +107,7 @@ export async function cancelBooking(view, booking) {
  * the chosen scope, or with undefined if dismissed.
  */
 const promptForScope = (title, booking, scopes) =>
-  ask(title, el("p", { text: placeName(booking) }), [
+  ask(title, el("p", {}, withTimes(placeName(booking))), [
     [undefined, translate("mine.keep")],
     ...scopes.toReversed().map((scope) => [...scope, "danger"]),
   ]);

@@ -1,5 +1,6 @@
 // A member's actions on a booking, the same wherever it is shown: one button for the action that is due, and a menu.
 
+import { loadMemberDialogs } from "../../lib/bundles.js";
 import { clusterNow } from "../../lib/clock.js";
 import { find } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
@@ -13,12 +14,12 @@ import { editMeeting, roomOf } from "../rooms/attendees.js";
 import { act, cancelBooking, checkIn, comingDates, decline, seriesOf, takeAnother } from "./actions.js";
 import { checkInFrom, isCheckInOpen, loadMine } from "./data.js";
 import { placeName } from "./labels.js";
-import { openMove } from "./move.js";
 import { writeOn } from "./notes.js";
 import { endsAtClosing, extend, guardExtend, hasSlotsLeft, leaveEarly } from "./running.js";
 import { extendSeries } from "./series.js";
 import { mayCancel } from "./terms.js";
 
+const HOUR_MS = 3_600_000;
 const KINDS = { anotherSeat: "main", checkIn: "main", decline: "danger", cancel: "danger" };
 
 /**
@@ -50,7 +51,8 @@ export function bookingActions(booking, { changed, data, label }) {
  */
 function mostDueFirst(booking) {
   if (clusterNow() < checkInFrom(booking)) return ["anotherSeat", "decline", "cancel"];
-  return ["anotherSeat", "checkIn", "leaveEarly"];
+  const isLastHour = Date.parse(booking.ends_at) - clusterNow() <= HOUR_MS;
+  return ["anotherSeat", "checkIn", isLastHour && "extend", "leaveEarly"];
 }
 
 /** Return the actions that the booking allows now, as a map from name to function, in the order of the menu. */
@@ -71,7 +73,7 @@ function offeredActions(view, booking) {
   const coming = view.data ? comingDates(view, booking) : [];
 
   const edit = (series) => act(view, () => editMeeting(booking, series));
-  const move = (series) => openMove(booking, view.reload, series);
+  const move = async (series) => (await loadMemberDialogs()).openMove(booking, view.reload, series);
   const addDates = () => act(view, () => extendSeries(view.data.series.get(booking.id).record, coming));
   const cancel = () => cancelBooking(view, booking);
   const refuse = () => decline(view, booking);

@@ -7,23 +7,22 @@
 
 import { placeholder } from "../../lib/components.js";
 import { dialog } from "../../lib/dialog.js";
-import { arrange, clear, el, fill, find } from "../../lib/dom.js";
-import { REFUSALS_BY_TIME } from "../../lib/facts.js";
+import { arrange, el, fill, find, setOptions, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
-import { dateInput } from "../../lib/pickers.js";
-import { picks } from "../../lib/picks.js";
-import { policyOf } from "../../lib/policies.js";
 import { api, bookingPath, seriesPath } from "../../lib/requests.js";
-import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
-import { clock, DAY_MS, dateOf, daysAfter, hoursName, today } from "../../lib/time.js";
-import { button, problemText, toast } from "../../lib/ui.js";
+import { clock, DAY_MS, dateOf, daysAfter, overlaps } from "../../lib/time.js";
+import { problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
 import { field } from "../admin/forms.js";
+import { bestDesk } from "../book/best_desk.js";
+import { Choice } from "../book/choice.js";
 import { Day, readSlots } from "../book/day.js";
+import { DayHead } from "../book/day_head.js";
+import { featuresOf } from "../book/labels.js";
 import { statesFor, suits } from "../book/moving.js";
-import { closedText } from "../book/sentences.js";
+import { closedText, reasonOf, unavailableText } from "../book/sentences.js";
 import { confirmIfFinal, summaryLines } from "../book/terms.js";
 import { lengthOf, TimeChoice } from "../book/time_choice.js";
 import { costLine, isWithin, unpayableSeats } from "../passes/cost.js";
@@ -32,7 +31,7 @@ import { scopeBody, scopeField } from "../rooms/scope.js";
 import { undoOf } from "./actions.js";
 import { placeName, slotsOf } from "./labels.js";
 import { sendSeries } from "./series.js";
-import { mayMove, mayMoveBack } from "./terms.js";
+import { mayMove, mayMoveBack, policyAt } from "./terms.js";
 
 /**
  * Open the move dialog. `done` is called after the booking has moved, or if it turns out to have changed meanwhile.
@@ -44,44 +43,42 @@ import { mayMove, mayMoveBack } from "./terms.js";
  */
 export function openMove(booking, done, series = null) {
   const space = spaceOf(booking.space_id);
-  /** @type {any} */
-  const form = {
-    booking,
-    space,
-    done,
-    series,
-    page: null,
-    unpayable: new Set(),
-    slots: slotsOf(booking) || 1,
-    start: booking.starts_at,
-    seat: booking.seat_id,
-  };
-  form.date = dateInput({
-    required: true,
-    value: dateOf(booking.starts_at),
-    min: today(space.timezone),
-    on: { change: () => loadDay(form) },
+  const choice = new Choice();
+  choice.setPlace(booking);
+  /** @type {any} `hours` and `seat` are what the dialog offers for the user's `choice`. */
+  const form = { booking, space, done, series, choice, day: null, hours: null, seat: null };
+  form.head = new DayHead((date) => {
+    choice.date = date;
+    loadDay(form);
   });
-  const setHours = (hours) => {
-    const isOtherLength = lengthOf(hours) !== form.slots;
-    form.slots = lengthOf(hours);
-    form.start = form.page.slots[hours.first].starts_at;
+  const setHours = (hours, tapped) => {
+    form.hours = choice.tap(form.day, hours, tapped);
     drawChoices(form);
-    if (isOtherLength) loadDay(form); // The price and the dates that the booking reaches depend on the length.
+    if (tapped !== "start") loadDay(form); // The price and the dates that the booking reaches depend on the length.
   };
+  form.seats = el("select", { name: "move-seat" });
+  form.seats.addEventListener("change", () => {
+    choice.setSeat(space.id, form.seats.value);
+    drawChoices(form);
+  });
+  form.seatField = field(translate(roomOf(booking) ? "rooms.room" : "book.seat"), form.seats);
+  form.warnings = el("div", { class: "move-warnings", role: "status" });
   form.time = new TimeChoice(setHours, { counts: roomOf(booking) ? "rooms" : "desks" });
   form.scope = series ? scopeField(series, "one") : null;
   form.scope?.node.addEventListener("change", () => loadDay(form));
   form.choices = el("div", { class: "choices" }, placeholder(2));
-  form.notice = el("div", { role: "status" });
   form.cost = costLine(booking.space_id);
   form.summary = summaryLines(form.cost);
   const content = el(
     "div",
     { class: "move" },
-    el("p", { class: "quiet", text: placeName(booking) }),
-    el("div", { class: "row" }, form.scope?.node, field(translate("mine.date"), form.date)),
-    form.notice,
+    el(
+      "p",
+      { class: "quiet" },
+      withTimes(translate("mine.moveFrom", { what: placeName(booking, "weekday") })),
+    ),
+    form.scope?.node,
+    form.head.days.node,
     form.choices,
   );
   const opened = dialog({
@@ -92,11 +89,11 @@ export function openMove(booking, done, series = null) {
       { text: translate("mine.move"), kind: "main", act: () => move(form) },
     ],
   });
-  find(opened, "footer").prepend(form.summary.node);
+  find(opened, "footer").prepend(form.summary.node, form.warnings);
   form.confirm = opened.querySelector("footer .main");
   form.confirm.disabled = true;
   form.live = new LiveData(form.choices, {
-    key: () => form.date.value,
+    key: () => choice.date,
     read: (signal) => readDay(form, signal),
     draw: (data) => drawChoices(Object.assign(form, data)),
   });
@@ -106,154 +103,136 @@ export function openMove(booking, done, series = null) {
 }
 
 /** Fetch the slots of the chosen date, and of as many later dates as a booking of the chosen length can reach. */
-async function readDay(form, signal) {
-  const { booking, space, date, slots } = form;
-  const days = Math.ceil((slots * space.slot_minutes * 60_000) / DAY_MS);
-  const until = `${daysAfter(date.value, days)}T24:00`;
-  const { body: page } = await readSlots(space, date.value, { until, signal });
-  return { page, day: new Day(space, page), unpayable: await unpayableSeats(booking, page.slots, slots) };
+async function readDay({ booking, choice, hours, space }, signal) {
+  const days = Math.ceil((choice.minutes * 60_000) / DAY_MS);
+  const until = `${daysAfter(choice.date, days)}T24:00`;
+  const { body } = await readSlots(space, choice.date, { until, signal, bookingId: booking.id });
+  const seats = body.seats.map((seat) => ({
+    ...seat,
+    slots: statesWithout(space, booking, body.slots, seat),
+  }));
+  const day = new Day(space, { ...body, seats });
+  const slots = lengthOf(hours ?? choice.hoursOn(day) ?? day.hoursFrom(0, choice.minutes));
+  return { day, unpayable: await unpayableSeats(booking, body.slots, slots) };
 }
 
+/** Return a seat's slot states as if the moved booking did not exist. Staff see its slots as "taken" rather than "mine". */
+function statesWithout(space, booking, slots, seat) {
+  const isOwn = (state, at) => seat.id === booking.seat_id && isHeld(state) && overlaps(slots[at], booking);
+  return statesFor(space, booking, slots, seat).map((state, at) => (isOwn(state, at) ? "free" : state));
+}
+
+const isHeld = (state) => state === "mine" || state === "taken";
+
 function loadDay(form) {
-  if (!form.date.value) return undefined;
-  if (form.page?.date !== form.date.value) {
-    form.page = null;
-    form.confirm.disabled = true;
-    form.summary.node.hidden = true;
+  const { booking, choice, space } = form;
+  form.head.draw(space, choice.date, policyAt(booking));
+  if (form.day?.date !== choice.date) {
+    Object.assign(form, { day: null, hours: null, seat: null });
+    drawSummary(form);
   }
   return form.live.load();
 }
 
-function showMessage(form, text, ...more) {
-  fill(form.notice, el("p", { class: "problem", text }), more);
-}
-
-/** Return the seats that are available for the chosen length, starting at slot `at`. */
-function seatsAt(form, at) {
-  const { booking, page, slots, space } = form;
-  if (at + slots > page.slots.length) return [];
-  const from = Date.parse(booking.starts_at);
-  const to = Date.parse(booking.ends_at);
-  const isRoom = Boolean(roomOf(booking));
-  // The limits in the response apply to the logged-in user, so check them only for that user's own booking.
-  const isOwn = booking.user_id === user()?.id;
-  const isRefused = (slot, step) =>
-    (Date.parse(slot.starts_at) < from || Date.parse(slot.starts_at) >= to) &&
-    REFUSALS_BY_TIME.includes((isRoom ? page.room_refusals : page.refusals)?.[at + step]?.code);
-  if (isOwn && page.slots.slice(at, at + slots).some(isRefused)) return [];
-  const time = { starts_at: page.slots[at].starts_at, ends_at: page.slots[at + slots - 1].ends_at };
-  if (!isRepeated(form) && !mayMove(booking, time)) return [];
-  const rooms = new Map(space.seats.filter((seat) => seat.capacity).map((seat) => [seat.id, seat]));
-  const alike = page.seats.filter(({ id }) =>
-    isRoom ? suits(space, booking, rooms.get(id)) : !rooms.has(id),
-  );
-  const gainsTime = !isWithin(booking, page.slots[at], page.slots[at + slots - 1]);
-  const payable = alike.filter(({ id }) => !(gainsTime && form.unpayable.has(id)));
+/** Return the seats to which the booking can move for these slots. */
+function seatsAt(form, first, last) {
+  const { booking, day, space } = form;
   const repeats = isRepeated(form); // The preview of a series resolves clashes, also on this day.
-  return payable.filter((seat) =>
-    statesFor(space, booking, page.slots, seat)
-      .slice(at, at + slots)
-      .every((state, step) => {
-        const begins = Date.parse(page.slots[at + step].starts_at);
-        // Staff see the moved booking's slots as "taken" rather than "mine".
-        const own = seat.id === booking.seat_id && begins >= from && begins < to;
-        return state === "free" || ((own || repeats) && ["mine", "taken"].includes(state));
-      }),
-  );
+  if (refusalAt(form, first, last)) return [];
+  const gainsTime = !isWithin(booking, day.slots[first], day.slots[last]);
+  const isRoom = Boolean(roomOf(booking));
+  const isFree = (state) => state === "free" || (repeats && isHeld(state));
+  return day.rows
+    .filter(({ states }) => states.slice(first, last + 1).every(isFree))
+    .map(({ seat }) => seat)
+    .filter((seat) => (isRoom ? suits(space, booking, seat) : !seat.capacity))
+    .filter(({ id }) => !(gainsTime && form.unpayable.has(id)));
 }
 
-/** Return the column of the chosen start. On another date it is the same time of day, or the nearest that fits. */
-function startColumn({ day, slots, start }) {
-  let column = day.slots.findIndex((slot) => slot.starts_at === start && dateOf(start) === day.date);
-  if (column < 0) column = day.slots.findIndex((slot) => clock(slot.starts_at) >= clock(start));
-  if (column < 0) column = day.slots.length;
-  return Math.max(day.ahead, Math.min(column, day.slots.length - slots));
+/** Return the rule that forbids these slots on every seat, or null. The dates of a series make room for each other. */
+function refusalAt(form, first, last) {
+  const { booking, day } = form;
+  const row = day.rowOf.get(booking.seat_id);
+  if (isRepeated(form)) return day.refusalOfTime(first, last, row);
+  const time = { starts_at: day.slots[first].starts_at, ends_at: day.slots[last].ends_at };
+  return mayMove(booking, time) ? day.refusal(first, last, row) : { code: "too-late-to-cancel" };
 }
 
 function drawChoices(form) {
-  const { booking, day, space } = form;
-  if (day.ahead >= day.slots.length) {
+  const { booking, choice, day, space } = form;
+  const countFree = (first, last) => seatsAt(form, first, last).length;
+  const row = day.rowOf.get(booking.seat_id);
+  if (!day.slots[form.hours?.last])
+    form.hours = choice.hoursOn(day) ?? day.firstFreeHours(countFree, row, choice.minutes);
+  const { hours } = form;
+  if (!hours) {
     const text = day.slots.length ? translate("book.day-over") : closedText(space, day.date);
     fill(form.choices, el("p", { class: "quiet", text }));
-    form.seat = null;
-    drawSummary(form);
     return;
   }
-  const first = startColumn(form);
-  form.start = day.slots[first].starts_at;
-  form.slots = Math.min(form.slots, day.slots.length - first);
-  const longestMinutes = policyOf(space, user(), roomOf(booking))?.longest_minutes || Infinity;
-  form.time.draw({
-    day,
-    hours: { first, last: first + form.slots - 1 },
-    longest: Math.floor(longestMinutes / space.slot_minutes),
-    countFree: (at) => seatsAt(form, at).length,
-  });
-  const seats = seatsAt(form, first);
-  const ids = seats.map(({ id }) => id);
-  form.seat = [form.seat, booking.seat_id, ...ids].find((id) => ids.includes(id)) ?? null;
+  const isRefused = (first, last) => Boolean(refusalAt(form, first, last));
+  form.time.draw({ day, hours, countFree, ...day.limits(row), isRefused });
+  const seats = seatsAt(form, hours.first, hours.last);
+  form.seat = bestDesk(space, seats, [choice.seatIn(space), booking.seat_id]);
+  const nameOf = (seat) => [seat.label, featuresOf(space, seat)].filter(Boolean).join(" · ");
+  setOptions(
+    form.seats,
+    seats.map((seat) => [seat.id, nameOf(seat)]),
+    form.seat?.id,
+  );
   const parts = [form.time.node];
+  if (seats.length) parts.push(form.seatField);
   if (form.unpayable.size)
     parts.push(el("p", { class: "quiet", data: { unpayable: "" }, text: translate("passes.unpayable") }));
-  else if (!seats.length) parts.push(el("p", { class: "warn", text: translate("time.noneFree") }));
-  if (seats.length) parts.push(seatChips(form, seats));
-  const hadFocus = find(form.choices, "[name=move-seat]:focus");
   arrange(form.choices, parts);
-  if (hadFocus) find(form.choices, "[name=move-seat]:checked")?.focus();
   drawSummary(form);
-}
-
-function seatChips(form, seats) {
-  const legend = translate(roomOf(form.booking) ? "rooms.room" : "book.seat");
-  const choices = seats.map(({ id, label }) => ({ value: id, text: label }));
-  const chips = picks("move-seat", legend, choices, form.seat);
-  chips.addEventListener("change", () => {
-    form.seat = find(chips, ":checked").value;
-    drawSummary(form);
-  });
-  return chips;
 }
 
 const isRepeated = ({ scope }) => Boolean(scope) && scope.read() !== "one";
 
-/** Return a copy of the booking with the chosen seat and time, or null if no valid choice has been made. */
-function chosen(form) {
-  const at = form.page.slots.findIndex((each) => each.starts_at === form.start);
-  const seat = form.page.seats.find((each) => each.id === form.seat);
-  const last = form.page.slots[at + form.slots - 1];
-  return at < 0 || !seat || !last
-    ? null
-    : {
-        ...form.booking,
-        seat_id: seat.id,
-        seat_label: seat.label,
-        starts_at: form.start,
-        ends_at: last.ends_at,
-      };
+/** Return the seat and time on offer, or null if there is none. */
+const offered = ({ day, hours, seat }) =>
+  seat ? day.place(day.rowOf.get(seat.id), hours.first, hours.last) : null;
+
+/** Say why the dialog offers another seat than the user chose, or none. Return "" if it offers hers. */
+function otherSeatText(form) {
+  const { choice, day, hours, seat, space } = form;
+  const seatId = choice.seatIn(space);
+  if (seat?.id === seatId) return "";
+  const refusal = refusalAt(form, hours.first, hours.last);
+  if (refusal) return reasonOf(refusal);
+  if (form.unpayable.has(seatId)) return reasonOf({ code: "no-pass" });
+  if (!seat) return translate("time.noneFree");
+  return translate("book.other-desk", { reason: unavailableText(day, seatId, hours), seat: seat.label });
 }
 
 function drawSummary(form) {
-  const place = chosen(form);
-  const same =
-    place && ["seat_id", "starts_at", "ends_at"].every((each) => place[each] === form.booking[each]);
-  form.confirm.disabled = !place || same;
-  const { seat_id, starts_at } = (!same && place) || {};
-  form.cost?.update({ seat_id, starts_at, slots: form.slots, booking_id: form.booking.id }, isRepeated(form));
+  const { booking, choice, day, hours } = form;
+  const place = offered(form);
+  const isSame = place && ["seat_id", "starts_at", "ends_at"].every((key) => place[key] === booking[key]);
+  form.confirm.disabled = !place || isSame;
+  const { seat_id, starts_at, slots } = form.confirm.disabled ? {} : place;
+  form.cost?.update({ seat_id, starts_at, slots, booking_id: booking.id }, isRepeated(form));
   form.summary.node.hidden = form.confirm.disabled;
   if (place) form.summary.show(place);
+  const warnings = hours ? [choice.otherHoursText(day, hours), otherSeatText(form)] : [];
+  fill(
+    form.warnings,
+    warnings.filter(Boolean).map((text) => el("p", { class: "warn" }, withTimes(text))),
+  );
 }
 
 /** Submit the move, and return whether the dialog should close. */
 async function move(form) {
   const { booking, done } = form;
-  const place = chosen(form);
+  const place = offered(form);
   const isOtherStart = place.starts_at !== booking.starts_at;
   if (isOtherStart && !(await confirmIfFinal(place, { isMove: true }))) return false;
   try {
-    if (isRepeated(form)) return await moveSeries(form, place, form.scope.read());
+    if (isRepeated(form)) return await moveSeries(form, { ...booking, ...place }, form.scope.read());
     const body = await api.post(
       bookingPath(booking.id, "move"),
-      { seat_id: place.seat_id, starts_at: place.starts_at, slots: form.slots },
+      { seat_id: place.seat_id, starts_at: place.starts_at, slots: place.slots },
       { etag: `"${booking.revision}"` },
     );
     const isUndoable = slotsOf(booking) > 0 && mayMoveBack(body, booking);
@@ -275,15 +254,15 @@ async function move(form) {
       done();
       return true;
     }
-    const instead = (problem.body?.alternatives || []).map((each) => offer(form, each));
-    showMessage(form, problemText(problem), instead.length ? el("div", { class: "offers" }, instead) : "");
+    toast(problemText(problem), { kind: "bad" });
     await loadDay(form);
     return false;
   }
 }
 
 /** Move the series' dates within `scope` as `booking` moves to `moved`. Resolve with false if the user goes back. */
-async function moveSeries({ booking, series, slots, done }, moved, scope) {
+async function moveSeries({ booking, series, done }, moved, scope) {
+  const slots = slotsOf(moved);
   const fromFirst = scope === "all" && series.earlier > 0;
   const path = seriesPath(series.id, "move");
   let date = dateOf(moved.starts_at) === dateOf(booking.starts_at) ? undefined : dateOf(moved.starts_at);
@@ -303,22 +282,6 @@ async function moveSeries({ booking, series, slots, done }, moved, scope) {
   if (!(await sendSeries(path, body, moved.space_id))) return false;
   done();
   return true;
-}
-
-/**
- * Build a button for a free alternative from the error response. Clicking it selects that seat and time; the user must
- * still confirm.
- */
-function offer(form, place) {
-  const label = form.page.seats.find((each) => each.id === place.seat_id)?.label || place.seat_id;
-  const choose = () => {
-    form.start = place.starts_at;
-    form.seat = place.seat_id;
-    form.date.value = dateOf(place.starts_at);
-    clear(form.notice);
-    loadDay(form);
-  };
-  return button(`${label} · ${hoursName(place.starts_at, place.ends_at)}`, choose);
 }
 
 /** Return the Undo action that restores a booking's seat, start and number of slots. `moved` is the booking's current state. */

@@ -1,4 +1,4 @@
-// The dialog that books a room: for whom, its time, title, attendees and repeat.
+// The dialog that books a room: for whom, its title, attendees and repeat. The screen below it has chosen the time.
 
 import { choice, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -9,7 +9,6 @@ import { toast } from "../../lib/ui.js";
 import { allowSending, field, form } from "../admin/forms.js";
 import { obstacleText } from "../book/sentences.js";
 import { confirmIfFinal, summaryLines } from "../book/terms.js";
-import { TimeChoice } from "../book/time_choice.js";
 import { personPicker } from "../desk/person_picker.js";
 import { represented } from "../mine/data.js";
 import { placeName } from "../mine/labels.js";
@@ -43,20 +42,16 @@ async function ownerField(spaceId) {
   };
 }
 
-/** Open the booking dialog for a room (a row of a `Day`) with these slots preselected. Resolve when the dialog closes. */
+/** Open the booking dialog for a room (a row of a `Day`) in these slots. Resolve when the dialog closes. */
 export async function bookRoom(day, row, first, last) {
   const { seat } = day.rows[row];
   const owner = await ownerField(day.space.id);
-  let hours = { first, last };
-  const time = new TimeChoice((chosen) => {
-    hours = chosen;
-    update();
-  });
+  const place = day.place(row, first, last);
+  const { space_id, seat_id, starts_at, slots, here } = place;
   const title = titleField();
   const people = attendeeField(seat.capacity, [], () => owner?.id() ?? user().id);
-  const cost = costLine(day.space.id, () => allowSending(time.node, false));
+  const cost = costLine(day.space.id, () => allowSending(title.node, false));
   const summary = summaryLines(cost);
-  const chosenPlace = () => day.place(row, hours.first, hours.last);
   const rules = rulesOn(dateOf(day.slots[first].starts_at)).map(({ rrule, name }) => [rrule, name]);
   const repeat = choice([["", translate("rooms.once")], ...rules], "", { name: "repeat" });
   const counts = TIMES.map((count) => [String(count), String(count)]);
@@ -64,40 +59,23 @@ export async function bookRoom(day, row, first, last) {
   const timesField = field(translate("rooms.times"), times);
   const update = () => {
     const isOwn = !owner?.id(); // The day's limits are the user's, and say nothing about another owner.
-    time.draw({
-      day,
-      hours,
-      longest: isOwn ? day.longest(row) : Infinity,
-      countFree: (from, to) => Number(day.isVacant(row, from, to)),
-      isRefused: (from, to) => isOwn && day.refusal(from, to, row),
-    });
-    const obstacle = obstacleText(day, { row, ...hours }, isOwn);
-    summary.show(chosenPlace(), obstacle);
-    allowSending(time.node, !obstacle);
-    const { seat_id, starts_at, slots, here } = chosenPlace();
+    const obstacle = obstacleText(day, { row, first, last }, isOwn);
+    summary.show(place, obstacle);
+    allowSending(title.node, !obstacle);
     repeat.disabled = here; // A series cannot start in the slot in progress.
-    if (here) repeat.value = "";
     timesField.hidden = !repeat.value;
     cost?.update({ seat_id, starts_at, slots, user_id: owner?.id() }, Boolean(repeat.value));
   };
   for (const node of [repeat, owner?.node]) node?.addEventListener("change", update);
   const closed = form({
     title: seat.label,
-    content: [
-      owner?.node,
-      time.node,
-      title.node,
-      people.node,
-      field(translate("book.repeat"), repeat),
-      timesField,
-    ],
+    content: [owner?.node, title.node, people.node, field(translate("book.repeat"), repeat), timesField],
     summary: summary.node,
     send: translate("book.confirm"),
     work: async () => {
-      const { space_id, seat_id, starts_at, slots, here } = chosenPlace();
       const user_id = await owner?.read();
       const body = { space_id, seat_id, starts_at, slots, user_id, subject: title.read(), ...people.read() };
-      if (!(await confirmIfFinal(chosenPlace()))) return null;
+      if (!(await confirmIfFinal(place))) return null;
       if (!repeat.value) return await api.post("/api/v1/bookings", { ...body, here });
       const series = { ...body, rrule: `${repeat.value};COUNT=${times.value}`, mode: "free" };
       return sendSeries("/api/v1/series", series, space_id);

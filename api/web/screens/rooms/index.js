@@ -12,7 +12,8 @@ import { hash, note } from "../../lib/route.js";
 import { currentSpace, hasRoom, hasRooms, spaceOf, spaces } from "../../lib/spaces.js";
 import { dateOf, dayName, today } from "../../lib/time.js";
 import { empty, toast } from "../../lib/ui.js";
-import { chosenDate, chosenTimes, Day, placesOf, readSlots } from "../book/day.js";
+import { Choice } from "../book/choice.js";
+import { chosenDate, Day, placesOf, readSlots } from "../book/day.js";
 import { DayHead } from "../book/day_head.js";
 import { closedText } from "../book/sentences.js";
 import { loadMine } from "../mine/data.js";
@@ -34,12 +35,13 @@ class RoomsScreen {
     this.date = chosenDate(this.space, parameters.date);
     this.head = new DayHead((date) => this.visit(date));
     this.timeline = new Timeline(
-      (row, first, last) => this.book(row, first, last),
+      (row, first, last) =>
+        this.book(row, first, first === last ? this.search.lastSlotFrom(row, first) : last),
       (meeting) => this.openMeeting(meeting),
     );
     this.search = new RoomSearch({
-      wished: chosenTimes(parameters.hours),
-      onWish: () => this.note(),
+      choice: new Choice(parameters),
+      onChoice: () => this.note(),
       onBook: (offer) => this.bookOffer(offer),
     });
     this.body = el("div", {}, placeholder(3));
@@ -90,7 +92,7 @@ class RoomsScreen {
   /** Put the user's choices into the address. */
   note() {
     const { date, search, space } = this;
-    note("rooms", { space: space.id, date, hours: search.wished?.join("-") }, today(space.timezone));
+    note("rooms", { space: space.id, date, hours: search.choice.parameters.hours }, today(space.timezone));
   }
 
   async visit(date) {

@@ -2,7 +2,7 @@
 
 import { clusterNow } from "../../lib/clock.js";
 import { acts, item, itemList, load, rowButton } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { clock, dayName, hoursName, localText } from "../../lib/time.js";
@@ -27,16 +27,16 @@ export class RoomSearch {
   turn = 0;
 
   /**
-   * Create the search form. `wished` is the local start and end times that the user has chosen, or null, and `onWish()`
-   * is called when they change. `onBook(offer)` is called when she clicks a result's Book button.
+   * Create the search form. `onChoice()` is called when the user changes the hours of her `choice`, and `onBook(offer)`
+   * when she clicks a result's Book button.
    */
-  constructor({ wished, onWish, onBook }) {
-    this.wished = wished;
+  constructor({ choice, onChoice, onBook }) {
+    this.choice = choice;
     this.onBook = onBook;
-    const setHours = (hours) => {
-      this.hours = hours;
-      this.wished = this.day.timesOf(hours);
-      onWish();
+    this.notice = el("p", { class: "warn", role: "status" });
+    const setHours = (hours, tapped) => {
+      this.hours = choice.tap(this.day, hours, tapped);
+      onChoice();
       this.run();
     };
     this.time = new TimeChoice(setHours, { counts: "rooms", offersFull: true });
@@ -54,6 +54,7 @@ export class RoomSearch {
       "section",
       { class: "rooms-search", "aria-label": translate("rooms.find") },
       this.time.node,
+      this.notice,
       field(translate("rooms.people"), this.people),
       this.results,
     );
@@ -61,14 +62,17 @@ export class RoomSearch {
 
   /** Update the form for this `Day` and run the search. Hours that the user has chosen carry over to another date. */
   show(day) {
-    const keepsHours = this.hours && (this.wished || this.day.date === day.date);
+    const keepsHours = this.hours && this.day.date === day.date;
     const kept = keepsHours && day.sameHours(this.day, this.hours);
-    const wished = this.wished && day.between(...this.wished);
     this.day = day;
     this.hours =
       kept ||
-      wished ||
-      day.firstFreeHours((first, last) => this.rooms.some((row) => day.over(row, first, last) === "free"), 0);
+      this.choice.hoursOn(day) ||
+      day.firstFreeHours(
+        (first, last) => this.rooms.some((row) => day.over(row, first, last) === "free"),
+        0,
+        this.choice.minutes || USUAL_MINUTES,
+      );
     return this.run();
   }
 
@@ -78,16 +82,25 @@ export class RoomSearch {
     return [...rows.keys()].filter((row) => rows[row].seat.capacity >= Number(this.people.value));
   }
 
+  /** Return the last slot of a meeting from slot `first`. It has the duration that she chose, as far as the room is free. */
+  lastSlotFrom(row, first) {
+    let { last } = this.day.hoursFrom(first, this.choice.minutes || 1);
+    while (last > first && this.day.over(row, first, last) !== "free") last -= 1;
+    return last;
+  }
+
   drawTime() {
     const { day, hours, rooms } = this;
     this.time.node.hidden = !hours;
+    const otherHours = hours ? this.choice.otherHoursText(day, hours) : "";
+    fill(this.notice, withTimes(otherHours)).hidden = !otherHours;
     if (!hours) return;
     this.time.draw({
       day,
       hours,
+      ...day.limits(0),
       longest: Math.min(day.longest(0), Math.floor(DAY_MINUTES / day.space.slot_minutes)),
       countFree: (first, last) => rooms.filter((row) => day.isVacant(row, first, last)).length,
-      isRefused: (first, last) => day.refusal(first, last, 0),
     });
   }
 

@@ -2,7 +2,7 @@
 
 import { rowButton } from "../../lib/components.js";
 import { dayInWords, weekdayOf } from "../../lib/date_picker.js";
-import { el } from "../../lib/dom.js";
+import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
 import { nameOf } from "../../lib/session.js";
@@ -25,7 +25,7 @@ const joined = (texts) => texts.filter(Boolean).join(" · ");
 /** Build a line of small print from the texts that are not empty, or return null if all are. */
 export function note(texts, kind = "") {
   const text = joined(texts);
-  return text ? el("small", { class: kind, text }) : null;
+  return text ? el("small", { class: kind }, withTimes(text)) : null;
 }
 
 /** Return the name of a booking's space if it is not the week's space, which the header names. */

@@ -31,6 +31,7 @@ const OWN_TYPES = ["choices", "groups", "limits"].map((what) => `deskraft.user.$
 // Events do not name other people, so any booking may be a teammate's. Such events are gathered for about this long.
 const TEAM_WAIT_MS = 2_000;
 const TEAM_SPREADS = 6;
+const CUSTOMER_HABIT_DAYS = 3; // Two equal visits of a customer may be chance.
 const MINUTE_MS = 60_000;
 
 /** Return a number that changes every minute, as the actions that are due may. */
@@ -87,6 +88,11 @@ export class Week {
     return this.live.data;
   }
 
+  /** Whether the member works with other people here. A customer among strangers gets a plainer screen. */
+  get hasTeam() {
+    return Boolean(this.data?.has_colleagues || this.data?.team_size);
+  }
+
   get space() {
     return spaceOf(this.data.space_id);
   }
@@ -97,7 +103,8 @@ export class Week {
     await spaces([body.space_id, ...booked]);
     this.spaceId = body.space_id;
     const hasFixedDesk = body.days.some((day) => day.fixed_desk);
-    this.isWanted ??= Boolean(body.has_habit || hasFixedDesk || body.team_size || this.whom);
+    const isRegular = body.has_habit && (body.has_colleagues || body.regular_days >= CUSTOMER_HABIT_DAYS);
+    this.isWanted ??= Boolean(isRegular || hasFixedDesk || body.team_size || this.whom);
     return body;
   }
 

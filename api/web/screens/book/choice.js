@@ -1,0 +1,118 @@
+// What the user has chosen: a date, a start, a length and perhaps a desk. Only her own taps change it.
+//
+// A space or a day may not have these hours or this desk. A screen then shows the nearest that it has, and says so, but
+// the choice stays as it is. The address holds the choice beside the space, so it survives a reload and a log-in.
+
+import { translate } from "../../lib/i18n.js";
+import { clock, dateOf, isDate, timeName } from "../../lib/time.js";
+import { lengthOf } from "./time_choice.js";
+
+const DAY_MINUTES = 24 * 60;
+const TIME = /^(([01]\d|2[0-3]):[0-5]\d|24:00)$/;
+
+const minuteOf = (time) => Number(time.slice(0, 2)) * 60 + Number(time.slice(3));
+
+export class Choice {
+  /** The local date, or "" if she has chosen none. */
+  date = "";
+  /** The local time, such as "14:00", or "" if she has chosen no hours. */
+  start = "";
+  minutes = 0;
+  /** Whether she chose a named part of the day, which means as much of it as is left. */
+  isPart = false;
+  /** Her desk as "space/seat", or "". Two spaces may use the same seat ID. */
+  desk = "";
+
+  /** Read the parameters of an address. `hours` is like "14:00-16:00". Invalid values count as not chosen. */
+  constructor({ date = "", hours = "", minutes = "", desk = "" } = {}) {
+    this.desk = desk;
+    if (isDate(date)) this.date = date;
+    const [starts, ends = ""] = hours.split("-");
+    if (!TIME.test(starts) || !TIME.test(ends)) return;
+    this.setTimes(starts, ends);
+    if (/^[1-9]\d{3}$/.test(minutes)) this.minutes = Number(minutes);
+    this.isPart = this.start === "00:00" && this.minutes === DAY_MINUTES;
+  }
+
+  /** The parameters for the address. Two times of day cannot tell a length above one day. */
+  get parameters() {
+    return {
+      date: this.date || null,
+      hours: this.start ? `${this.start}-${this.end}` : null,
+      minutes: this.minutes > DAY_MINUTES ? this.minutes : null,
+      desk: this.desk || null,
+    };
+  }
+
+  get end() {
+    const time = clock(new Date((minuteOf(this.start) + this.minutes) * 60_000).toISOString());
+    return time === "00:00" ? "24:00" : time;
+  }
+
+  /** Return the ID of her desk if it is in this space, or "". */
+  seatIn({ id }) {
+    return this.desk.startsWith(`${id}/`) ? this.desk.slice(id.length + 1) : "";
+  }
+
+  setSeat(spaceId, seatId) {
+    this.desk = `${spaceId}/${seatId}`;
+  }
+
+  setTimes(starts, ends) {
+    this.start = starts;
+    this.minutes = (minuteOf(ends) - minuteOf(starts) + DAY_MINUTES) % DAY_MINUTES || DAY_MINUTES;
+  }
+
+  /** Choose the date, the hours and, if it has one, the seat of a booking or an offer. */
+  setPlace({ space_id: spaceId, seat_id: seatId, starts_at: from, ends_at: to }) {
+    this.date = dateOf(from);
+    this.start = clock(from);
+    this.minutes = (Date.parse(to) - Date.parse(from)) / 60_000;
+    this.isPart = false;
+    if (seatId) this.setSeat(spaceId, seatId);
+  }
+
+  /**
+   * Record a tap on the time control, and return the hours to show. `hours` and `tapped` are the control's report. A tap
+   * on a start leaves her length as it is, and a tap on a length leaves her start.
+   */
+  tap(day, hours, tapped) {
+    const isFresh = !this.start || this.isPart;
+    const { starts_at: from } = day.slots[hours.first];
+    this.date = dateOf(from);
+    this.isPart = Boolean(tapped.starts);
+    if (this.isPart) {
+      this.setTimes(tapped.starts, tapped.ends);
+      return hours;
+    }
+    if (isFresh || tapped === "start") this.start = clock(from);
+    if (isFresh || tapped === "length") this.minutes = lengthOf(hours) * day.space.slot_minutes;
+    if (tapped === "start") return day.hoursFrom(hours.first, this.minutes);
+    if (this.start === clock(from)) return hours;
+    const own = this.hoursOn(day);
+    return own && lengthOf(own) === lengthOf(hours) ? own : hours;
+  }
+
+  /** Return the slots of a day that hold what is left of her hours, as {first, last}, or null if nothing is left. */
+  hoursOn(day) {
+    if (!this.start) return null;
+    if (this.isPart) return day.between(this.start, this.end, day.earliest());
+    const { ahead, date, slots, space } = day;
+    const minutesLate = (slot) => minuteOf(clock(slot.starts_at)) - minuteOf(this.start);
+    const first = slots.findIndex(
+      (slot, at) => at >= ahead && dateOf(slot.starts_at) === date && minutesLate(slot) > -space.slot_minutes,
+    );
+    if (first < 0) return null;
+    const minutesLeft = this.minutes - Math.max(0, minutesLate(slots[first]));
+    return minutesLeft > 0 ? day.hoursFrom(first, minutesLeft) : null;
+  }
+
+  /** Say that these slots are not her hours, or return "" if they are. */
+  otherHoursText(day, hours) {
+    const isSameStart = clock(day.slots[hours.first].starts_at) === this.start;
+    const isSameLength = lengthOf(hours) * day.space.slot_minutes === this.minutes;
+    const isMet = this.isPart ? this.hoursOn(day) : isSameStart && isSameLength;
+    if (!this.start || isMet) return "";
+    return translate("book.other-hours", { hours: `${timeName(this.start)}–${timeName(this.end)}` });
+  }
+}

@@ -1,0 +1,146 @@
+"""Browser tests of a customer's way to her ticket on a small phone: the suggested desk, the plan, and what is left out."""
+
+import pytest
+
+from tests.api.conftest import PASSWORD
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_who_is_in import show_to
+from tests.browser.assertions import expect
+from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
+from tests.browser.owners import FREEZE_DATE, MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
+from tests.browser.pages import assert_accessible, log_out, row_action
+from tests.browser.test_responsive_layout import at_home
+from tests.browser.test_strict_space import set_policy
+
+SMALL_PHONE = {"width": 390, "height": 664}
+
+
+async def draw_plan(node):
+    """Place three desks by the window, and make B1 a booth."""
+    desks = [{"id": f"A{x}", "x": x, "y": 0, "attributes": ["window"]} for x in (1, 2, 3)]
+    booth = {"id": "B1", "x": 5, "y": 0, "width": 180, "height": 180}
+    await called(node, await node.admin(), f"{HQ}/seat-changes", {"change": [*desks, booth]})
+
+
+async def test_newcomer_registers_first_and_ends_on_a_ticket(node, open_page):
+    await draw_plan(node)
+    await good(await node.patch(HQ, {"address": "13 Mill Lane"}, await node.admin()))
+    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    await page.set_viewport_size(SMALL_PHONE)
+    await expect(bar(page)).to_contain_text("window")
+    await expect(page.locator(".book-tile")).to_have_count(0)
+    await bar(page).get_by_role("button", name="Plan").tap()
+    await expect(page.locator(".book-desk.chosen")).to_be_in_viewport(ratio=0.99)
+    await bar(page).locator(".main").tap()
+    form = page.get_by_role("dialog", name="Create an account")
+    await form.locator("[name=username]").fill("marina")
+    await form.locator("[name=password]").fill(PASSWORD)
+    await form.locator(".main").tap()
+    for part in ("text=13 Mill Lane", "text=Monday 23 November", ".book-desk.chosen", "text=Cancel booking"):
+        await expect(page.locator(".ticketed .book-bar").locator(part)).to_be_in_viewport(ratio=0.99)
+    await expect(page.locator(".time-choice")).to_be_hidden()
+    assert await page.locator(".toast").count() == 0
+    await assert_accessible(page)
+    await log_out(page)
+    await bar(page).get_by_role("button", name="Book", exact=True).tap()
+    await expect(page.get_by_role("dialog", name="Log in")).to_be_visible()
+
+
+async def test_devices_are_spread_over_equal_desks_and_none_gets_the_booth(node, open_page):
+    await draw_plan(node)
+    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    for seed, seat in ((1, "A2"), (2, "A3"), (3, "A1")):
+        await page.evaluate(f"localStorage['book.seed'] = {seed}")
+        await start_chip(page, f"1{seed}:00").check()
+        await expect(bar(page)).to_contain_text(f"Desk {seat} · 1{seed}:00")
+
+
+async def test_customer_with_two_equal_visits_keeps_the_plain_screen(node, open_page):
+    await draw_plan(node)
+    alice, bob = await node.user(), await node.user("bob")
+    await show_to(node, bob, "everybody")
+    for seat, day in (("A2", MONDAY), ("B1", TUESDAY)):
+        await booked(node, alice, "A1", day, 14, 2)
+        await booked(node, bob, seat, SUNDAY, 16)
+    page = await own_screen(node, open_page, "book", device="phone")
+    await expect_hours(page, "16:00", "17:00")
+    await expect(bar(page).get_by_role("button")).to_have_text(["Plan", "Book"])
+    faces = page.locator(".desk-face circle")
+    await expect(faces).to_have_count(2)
+    await expect(page.locator(".book-near")).to_be_hidden()
+    on_desk, in_booth = [(await face.bounding_box())["width"] for face in await faces.all()]
+    assert in_booth == pytest.approx(on_desk, abs=1)
+
+
+async def test_choice_survives_a_look_at_another_screen(node, open_page):
+    await node.register("alice")
+    page = await own_screen(node, open_page, f"book?date={TUESDAY}", device="phone")
+    await set_hours(page, "14:00", "16:00")
+    await tile(page, "A3").tap()
+    await page.locator("[data-view=mine]").tap()
+    await page.get_by_role("link", name="Book a desk").tap()
+    await expect(bar(page)).to_contain_text("Desk A3 · 14:00–16:00Tuesday 24 November")
+
+
+async def test_visitor_reads_that_she_needs_a_pass_before_she_registers(node, open_page):
+    await set_policy(node, passes_required=True)
+    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
+    await expect(bar(page)).to_contain_text("You need a pass")
+    await bar(page).get_by_role("button", name="Continue").tap()
+    await expect(page.get_by_role("dialog")).to_contain_text("You need a pass")
+
+
+async def test_night_of_an_always_open_space_is_folded_and_no_start_is_cut(node, open_page):
+    page = await at_home(node, open_page, "berlin", MONDAY, device="phone")
+    await expect(start_chip(page, "02:00")).to_be_hidden()
+    await page.get_by_role("button", name="Earlier").tap()
+    await start_chip(page, "02:00").check()
+    assert await page.locator(".time-starts").evaluate("list => list.scrollHeight <= list.clientHeight")
+
+
+@pytest.mark.parametrize("limit", ["longest_minutes", "daily_minutes"])
+async def test_extend_is_the_button_of_the_last_hour_and_ends_at_the_limit(node, open_page, limit):
+    await set_policy(node, **{limit: 180})
+    await booked(node, await node.user(), "A1", SUNDAY, 16, 2)
+    node.replica.advance(130 * 60)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await page.get_by_role("button", name="Extend").tap()
+    await expect(page.locator("dialog [name=slots] option")).to_have_text(["1 h"])
+    await page.locator("dialog .main").tap()
+    await expect(page.locator("[data-booking]")).to_contain_text("16:00–19:00")
+    await page.locator("[data-act=menu]").tap()
+    await expect(page.get_by_role("button", name="Limit reached")).to_be_disabled()
+
+
+@pytest.mark.parametrize("hours_wrong", [-1, 1])
+async def test_check_in_follows_the_clusters_clock(node, open_page, hours_wrong):
+    await called(node, await node.admin(), f"{HQ}/checkin", {"grace_minutes": 15})
+    await booked(node, await node.user(), "A1", SUNDAY, 16)
+    node.replica.advance(55 * 60)
+    page = await own_screen(node, open_page, "history", device="phone")
+    await page.evaluate(FREEZE_DATE, node.replica.now_ms() + hours_wrong * 3_600_000)
+    await page.locator("[data-view=mine]").tap()
+    await expect(page.get_by_role("button", name="Check in")).to_be_visible()
+
+
+async def test_tap_outside_closes_a_menu_that_the_browser_leaves_open(node, open_page):
+    """A manual popover stands in for iOS 17, which has no light dismiss."""
+    await booked(node, await node.user(), "A1", MONDAY, 10)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    menu = page.locator(".row-menu")
+    await menu.evaluate("menu => { menu.popover = 'manual'; }")
+    await page.locator("[data-act=menu]").tap()
+    await expect(menu).to_be_visible()
+    await page.locator("h1").tap()
+    await expect(menu).to_be_hidden()
+
+
+async def test_move_returns_to_her_desk_once_it_is_free(node, open_page):
+    await booked(node, await node.user(), "A3", MONDAY, 15)
+    await booked(node, await node.user("bob"), "A3", MONDAY, 16)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await row_action(page.locator("[data-booking]"), "move")
+    await page.get_by_role("radio", name="2 h").check()
+    await expect(page.locator("dialog footer")).to_contain_text("Desk A3 is taken at this time")
+    await start_chip(page, "10:00").check()
+    await expect(page.locator("dialog footer")).to_contain_text("Desk A3 · 10:00–12:00")
