@@ -8,6 +8,9 @@ load to an overloaded cluster. So the detector compares nodes, with `/livez`, wh
 3. The node has hung if it stays silent for several such round trips, and another node then responds once more. The second
    response rules out that the network or the client itself stalled meanwhile.
 
+On a slow line, silence is normal for longer, so the first probe waits until a response is overdue there. That wait counts towards
+the time of step 3, so a hung node is left no later.
+
 A client whose own event loop is overloaded sends no probes: it cannot time a node, and probes would slow it further.
 
 All requests to a node share its probes. The page does the same in `api/web/lib/hang_detection.js`.
@@ -17,7 +20,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 
@@ -27,6 +30,8 @@ from deskraft.client._node_selection import NodeSelection
 from deskraft.name_resolution import Resolver
 
 SUSPECT_SECONDS = 0.2
+SUSPECT_ROUND_TRIPS = 1.5  # On a slow line, a node is probed after this many of its usual round trips.
+ROUND_TRIP_SAMPLES = 5  # The usual round trip is the fastest of this many latest responses and probes.
 HEAD_START_SECONDS = 0.1  # If the probe returns within this time, no other node is probed.
 MIN_GRACE_SECONDS = 0.5  # The least time that a node gets to respond to the probe.
 # The probe may need a new connection: one round trip for TCP, up to two for TLS, and one for the request.
@@ -44,6 +49,18 @@ class _Node:
         self.responses = 0
         self.interval_seconds = SUSPECT_SECONDS
         self.probe_at = 0.0
+        self.usual_seconds = 0.0  # The usual round trip.
+        self._samples_seconds: deque[float] = deque(maxlen=ROUND_TRIP_SAMPLES)
+
+    @property
+    def suspect_seconds(self) -> float:
+        """The silence after which the node is probed."""
+        return max(SUSPECT_SECONDS, SUSPECT_ROUND_TRIPS * self.usual_seconds)
+
+    def note_round_trip(self, started_at: float) -> None:
+        """Record a response. Probes count too, so that slow requests on a fast line do not pass for a slow line."""
+        self._samples_seconds.append(time.monotonic() - started_at)
+        self.usual_seconds = min(self._samples_seconds)
 
     def probe_after(self, seconds: float) -> None:
         self.interval_seconds = seconds
@@ -70,8 +87,9 @@ class HangDetector:
     async def watching(self, url: str) -> AsyncIterator[None]:
         """Watch the request that the block sends to `url`. Raises TimeoutError if the node hangs."""
         node = self._nodes[url]
+        started_at = time.monotonic()
         if not node.requests:
-            node.probe_after(SUSPECT_SECONDS)
+            node.probe_after(node.suspect_seconds)
         if node.monitor is None or node.monitor.done():
             node.monitor = asyncio.create_task(self._monitor(url, node))
         async with asyncio.timeout(None) as request:
@@ -81,7 +99,8 @@ class HangDetector:
             finally:
                 node.requests.discard(request)
         node.responses += 1
-        node.probe_after(SUSPECT_SECONDS)
+        node.note_round_trip(started_at)
+        node.probe_after(node.suspect_seconds)
 
     async def _monitor(self, url: str, node: _Node) -> None:
         while node.requests:
@@ -127,10 +146,17 @@ class HangDetector:
         if not await self._any_responds(others):
             return False
         elapsed_seconds = time.monotonic() - started_at
-        round_trip_seconds = max(elapsed_seconds, self._servers.round_trip_seconds(url))
-        grace_seconds = max(MIN_GRACE_SECONDS, GRACE_ROUND_TRIPS * round_trip_seconds)
-        await asyncio.sleep(grace_seconds - HEAD_START_SECONDS - elapsed_seconds)
+        await asyncio.sleep(self._grace_seconds(url, elapsed_seconds) - HEAD_START_SECONDS - elapsed_seconds)
         return await self._any_responds(others)
+
+    def _grace_seconds(self, url: str, other_seconds: float) -> float:
+        """Return the time that `url` gets for its probe, given how long the probe of another node took."""
+        node = self._nodes[url]
+        if other_seconds < GRACE_ROUND_TRIPS * node.usual_seconds:
+            other_seconds = min(other_seconds, node.usual_seconds)  # The rest went into a new connection.
+        round_trip_seconds = max(other_seconds, self._servers.round_trip_seconds(url))
+        waited_seconds = node.suspect_seconds - SUSPECT_SECONDS
+        return max(MIN_GRACE_SECONDS, GRACE_ROUND_TRIPS * round_trip_seconds) - waited_seconds
 
     async def _any_responds(self, urls: list[str]) -> bool:
         probes = {asyncio.create_task(self._probe(url)) for url in urls}
@@ -149,8 +175,10 @@ class HangDetector:
                 connector=aiohttp.TCPConnector(resolver=Resolver()),
                 timeout=aiohttp.ClientTimeout(total=PROBE_SECONDS),
             )
+        started_at = time.monotonic()
         try:
             async with self._session.get(f"{url}/livez", allow_redirects=False) as response:
+                self._nodes[url].note_round_trip(started_at)
                 return response.status < 500  # A proxy sends 5xx for a node that is down.
         except (aiohttp.ClientError, TimeoutError, OSError):
             return False

@@ -38,8 +38,11 @@ class Server:
     delay_seconds: float = 0.0
     work_seconds: float = 0.0
     keys: list[str] = field(default_factory=list)
+    probes: int = 0
 
     async def handle(self, request: web.Request) -> web.Response:
+        if request.path == "/livez":
+            self.probes += 1
         if request.method == "POST":
             self.keys.append(request.headers["Idempotency-Key"])
             await asyncio.sleep(self.work_seconds)
@@ -94,6 +97,26 @@ async def test_slow_write_is_sent_once(
         server.delay_seconds = seconds
     await page.evaluate(WRITE, 1)
     assert [len(server.keys) for server in servers] == [1, 0, 0]
+
+
+async def test_steady_slow_line_is_probed_only_during_the_first_call(
+    servers: list[Server], page: Page
+) -> None:
+    for server in servers:
+        server.delay_seconds = 0.6
+    for _ in range(4):
+        await page.evaluate(WRITE, 1)
+    assert all(server.probes <= 1 for server in servers)
+    servers[0].delay_seconds = 600
+    assert await page.evaluate(WRITE, 1) == [200]
+
+
+async def test_slow_writes_on_a_fast_line_do_not_postpone_probes(servers: list[Server], page: Page) -> None:
+    servers[0].work_seconds = 0.8
+    await page.evaluate(WRITE, 1)
+    servers[0].probes = 0
+    await page.evaluate(WRITE, 1)
+    assert servers[0].probes
 
 
 @pytest.mark.parametrize("after_failover", [False, True])

@@ -14,6 +14,7 @@ from random import Random
 import pytest
 import pytest_asyncio
 
+from deskraft.client._hang_detection import HangDetector
 from deskraft.client._node_selection import NodeSelection
 from deskraft.client._transport import MAX_CONNECTIONS, Call, Transport
 from tests.client.fake import BOOKING, FakeNode, fake_node, ok, problem
@@ -96,6 +97,38 @@ async def test_slow_call_is_sent_once(
     nodes[0].work_seconds = 1.0
     await transport.call(CALL, PATIENCE_SECONDS)
     assert attempts(nodes) == [1, 0, 0]
+
+
+async def test_steady_slow_line_is_probed_only_during_the_first_call(
+    nodes: list[FakeNode], transport: Transport
+) -> None:
+    for node in nodes:
+        node.delay_seconds = 0.6
+    for _ in range(4):
+        await transport.call(CALL, PATIENCE_SECONDS)
+    assert all(len(node.asked(PROBE)) <= 1 for node in nodes)
+    nodes[0].silent = True
+    assert (await transport.call(CALL, PATIENCE_SECONDS)).server == nodes[1].url
+
+
+async def test_slow_requests_on_a_fast_line_do_not_postpone_probes(
+    nodes: list[FakeNode], transport: Transport
+) -> None:
+    nodes[0].work_seconds = 0.8
+    await transport.call(CALL, PATIENCE_SECONDS)
+    probes_before = len(nodes[0].asked(PROBE))
+    await transport.call(CALL, PATIENCE_SECONDS)
+    assert len(nodes[0].asked(PROBE)) > probes_before
+
+
+@pytest.mark.parametrize("probe_round_trips", [1, 3], ids=["open connection", "new TLS connection"])
+def test_later_probe_does_not_extend_the_time_that_a_silent_node_gets(probe_round_trips: int) -> None:
+    url = "http://127.0.0.1:1"
+    detector = HangDetector(NodeSelection([url], Random(1)))
+    node = detector._nodes[url]
+    node.usual_seconds = 0.6
+    total_seconds = node.suspect_seconds + detector._grace_seconds(url, probe_round_trips * 0.6)
+    assert total_seconds == pytest.approx(0.2 + 4 * 0.6)
 
 
 async def test_distant_node_gets_more_time(nodes: list[FakeNode], transport: Transport) -> None:

@@ -7,6 +7,8 @@ import { Listeners } from "./listeners.js";
 import { abortWith, fetchResponse } from "./network.js";
 
 const SUSPECT_MS = 200; // a node is probed after this much silence
+const SUSPECT_ROUND_TRIPS = 1.5; // or, on a slow line, after this many of its usual round trips
+const ROUND_TRIP_SAMPLES = 5; // the usual round trip is the fastest of this many latest responses and probes
 const HEAD_START_MS = 100; // if the probe returns within this time, no other node is probed
 const MIN_GRACE_MS = 500; // the least time that a node gets to respond to the probe
 const GRACE_ROUND_TRIPS = 4; // the probe may need a new TCP and TLS connection
@@ -33,18 +35,40 @@ class Monitor {
   timer = 0;
   /** @type {AbortController | null} */
   probes = null;
+  /** @type {number[]} */
+  samplesMs = [];
+  usualMs = 0; // the usual round trip
 
   constructor(base, origins) {
     this.base = base;
     this.origins = origins;
   }
 
+  get suspectMs() {
+    return Math.max(SUSPECT_MS, SUSPECT_ROUND_TRIPS * this.usualMs);
+  }
+
+  noteRoundTrip(startedAt) {
+    this.samplesMs = [...this.samplesMs, performance.now() - startedAt].slice(-ROUND_TRIP_SAMPLES);
+    this.usualMs = Math.min(...this.samplesMs);
+  }
+
+  /** Return the time that the node gets for its probe, given how long the probe of another node took. */
+  graceMs(otherMs) {
+    const isUsual = otherMs < GRACE_ROUND_TRIPS * this.usualMs; // the rest went into a new connection
+    const roundTripMs = isUsual ? Math.min(otherMs, this.usualMs) : otherMs;
+    const waitedMs = this.suspectMs - SUSPECT_MS;
+    return Math.max(MIN_GRACE_MS, GRACE_ROUND_TRIPS * roundTripMs) - waitedMs;
+  }
+
   async watch(response) {
+    const startedAt = performance.now();
     this.waiting += 1;
-    if (this.waiting === 1) this.checkAfter(SUSPECT_MS);
+    if (this.waiting === 1) this.checkAfter(this.suspectMs);
     try {
       const result = await response;
-      this.checkAfter(SUSPECT_MS);
+      this.noteRoundTrip(startedAt);
+      this.checkAfter(this.suspectMs);
       return result;
     } finally {
       this.waiting -= 1;
@@ -69,13 +93,15 @@ class Monitor {
     const probes = new AbortController();
     abortWith(probes, AbortSignal.timeout(PROBE_MS));
     this.probes = probes;
+    const startedAt = performance.now();
     const responding = await Promise.race([
       reaction(this.base, probes.signal),
-      keepsResponding(others, probes.signal),
+      keepsResponding(others, probes.signal, (otherMs) => this.graceMs(otherMs)),
     ]);
     if (this.probes !== probes) return; // A response has arrived meanwhile.
     this.checkAfter(2 * intervalMs); // The interval grows, so that waiting pages add little load to a busy node.
     if (responding) hangs.call(this.base, responding);
+    else this.noteRoundTrip(startedAt); // Slow requests on a fast line must not pass for a slow line.
   }
 }
 
@@ -91,13 +117,12 @@ async function reaction(base, signal) {
 }
 
 /** Resolve with a responding node if one responds both at the start and at the end of the grace period, or with null. */
-async function keepsResponding(bases, signal) {
+async function keepsResponding(bases, signal, graceMs) {
   await pause(HEAD_START_MS);
   const startedAt = performance.now();
   if (!(await firstResponding(bases, signal))) return null;
-  const roundTripMs = performance.now() - startedAt;
-  const graceMs = Math.max(MIN_GRACE_MS, GRACE_ROUND_TRIPS * roundTripMs);
-  await pause(graceMs - HEAD_START_MS - roundTripMs);
+  const elapsedMs = performance.now() - startedAt;
+  await pause(graceMs(elapsedMs) - HEAD_START_MS - elapsedMs);
   return firstResponding(bases, signal);
 }
 
