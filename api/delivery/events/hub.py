@@ -148,13 +148,25 @@ class _Turns:
 
     def __init__(self) -> None:
         self._began = perf_counter()
-        self.yield_at = thread_time() + _SHORTEST_TURN_SECONDS
+        self._begin_turn(_SHORTEST_TURN_SECONDS)
+
+    def _begin_turn(self, seconds: float) -> None:
+        self._cpu_deadline = thread_time() + seconds
+        self._check_at = perf_counter() + seconds
+
+    def is_over(self) -> bool:
+        """Return whether the turn is used up. The CPU clock costs a system call, so it is read only once enough time has passed."""
+        if perf_counter() < self._check_at:
+            return False
+        seconds_left = self._cpu_deadline - thread_time()
+        self._check_at = perf_counter() + seconds_left
+        return seconds_left <= 0
 
     async def wait_for_next(self) -> None:
         """Yield to the event loop, and begin the next turn."""
         await asyncio.sleep(0)
         seconds = _SHORTEST_TURN_SECONDS + (perf_counter() - self._began) * _TURN_PART_OF_PASS
-        self.yield_at = thread_time() + min(seconds, _LONGEST_TURN_SECONDS)
+        self._begin_turn(min(seconds, _LONGEST_TURN_SECONDS))
 
 
 class EventHub:
@@ -283,7 +295,7 @@ class EventHub:
                 if limit > BATCH_EVENTS and form not in encoded_forms and not stream.is_blocked:
                     encoded_forms.add(form)
                     await self._encode_ahead(stream, limit, turns)
-                if thread_time() >= turns.yield_at:
+                if turns.is_over():
                     await turns.wait_for_next()
                 if stream in self._open:
                     behind |= self._serve(stream, until, now, batches, limit)
@@ -299,7 +311,7 @@ class EventHub:
             for encoded in self.encoder.after(feed, place, BATCH_EVENTS):
                 encoded.text(stream.view)
                 place = encoded.place
-            if thread_time() >= turns.yield_at:
+            if turns.is_over():
                 await turns.wait_for_next()
 
     def _serve(
