@@ -27,7 +27,7 @@ def check_cancel_policy(
     counts, so an unapproved request can always be cancelled.
     """
     approved = approved_booking(tables, booking)
-    if approved is None:
+    if approved is None or not may_apply(tables, approved):
         return None
     if instead is not None and instead.space_id == approved.space_id:
         start_cell, end_cell = policies.range_of(instead)
@@ -79,6 +79,11 @@ def is_unseen_promotion(tables: Tables, booking: Booking, now_ms: int) -> bool:
         and now_ms <= booking.start_cell * CELL_MS + PROMOTION_RETURN_MS
         and not is_checked_in(tables, booking)
     )
+
+
+def may_apply(tables: Tables, booking: Booking) -> bool:
+    """Return False if no policy can give this booking a cutoff. This is much cheaper than finding the booking's policy."""
+    return booking.space_id in tables.spaces.with_cutoff or booking.user_id in tables.accounts.own_limits
 
 
 def _cutoff_minutes(tables: Tables, booking: Booking) -> int:

@@ -28,16 +28,17 @@ RUN_ITEMS = 16  # Items per batch when a view is iterated.
 class Pages(Generic[T]):
     """A paged FIFO queue: items are appended at the end and removed from the front."""
 
-    __slots__ = ("_full", "_gone", "_skip", "_tail")
+    __slots__ = ("_full", "_gone", "_length", "_skip", "_tail")
 
     def __init__(self) -> None:
         self._full: deque[tuple[T, ...]] = deque()
         self._tail: list[T] = []  # The last, partly filled page. It is append-only, because views share it.
         self._skip = 0  # The number of items already removed from the first page.
         self._gone: set[int] = set()  # The `id()` of each purged item that is still in a page.
+        self._length = 0
 
     def __len__(self) -> int:
-        return len(self._full) * PAGE_ITEMS + len(self._tail) - self._skip - len(self._gone)
+        return self._length
 
     def __iter__(self) -> Iterator[T]:
         return chain.from_iterable(self.view().runs())
@@ -49,6 +50,7 @@ class Pages(Generic[T]):
 
     def append(self, item: T) -> None:
         """Add an item at the end."""
+        self._length += 1
         tail = self._tail
         tail.append(item)
         if len(tail) == PAGE_ITEMS:
@@ -60,6 +62,7 @@ class Pages(Generic[T]):
         """Add items at the end."""
         if len(self._tail) + len(items) < PAGE_ITEMS:
             self._tail += items
+            self._length += len(items)
         else:
             for item in items:
                 self.append(item)
@@ -81,11 +84,13 @@ class Pages(Generic[T]):
         if self._gone:
             self.first()  # Called for its side effect: it drops purged items from the front.
         self._drop_oldest()
+        self._length -= 1
 
     def drop(self, count: int) -> None:
         """Remove the oldest `count` items. Only valid for a sequence on which `purge` is never called."""
         assert not self._gone
         assert count <= len(self)
+        self._length -= count
         pages, self._skip = divmod(self._skip + count, PAGE_ITEMS)
         for _ in range(pages):
             self._full.popleft()
@@ -93,6 +98,7 @@ class Pages(Generic[T]):
     def purge(self, item: T) -> None:
         """Mark an item as deleted, so that it is skipped from now on. The item is matched by identity and must occur exactly once."""
         self._gone.add(id(item))
+        self._length -= 1
 
     def compact(self) -> None:
         """Rebuild the pages without the purged items, once these exceed a quarter of all items."""

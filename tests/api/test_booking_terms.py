@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from tests.api.conftest import expect_problem
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import BOOKINGS
@@ -55,6 +57,22 @@ async def test_cached_list_follows_the_policy_of_the_members_group(office: Offic
     assert (await listed(office))["cancel_by"] is None
     await office.node.post(f"{GROUPS}/team/members", {"remove": [office.alice_id]}, office.admin)
     assert (await listed(office))["cancel_by"] is not None
+
+
+@pytest.mark.parametrize("holder", ["group", "rooms", "member"])
+async def test_list_states_a_cutoff_that_the_space_itself_lacks(office: Office, holder: str) -> None:
+    await office.set(policy={"passes_required": False})
+    cutoff = {"cancel_cutoff_minutes": 120}
+    if holder == "group":
+        await office.set(group_policies=[{"group": "team", "policy": cutoff}])
+    elif holder == "rooms":
+        await good(await office.node.patch(f"{HQ}/seats/A1", {"kind": "room", "capacity": 4}, office.admin))
+        await office.set(room_policy=cutoff)
+    else:
+        limits = {"policies": [{"space_id": "hq", "policy": cutoff}]}
+        await office.node.post(f"/api/v1/admin/users/{office.alice_id}/limits", limits, office.admin)
+    await office.book(2, 10, "A1")
+    assert (await listed(office))["cancel_by"] == f"{office.day(2)}T08:00:00.000+03:00"
 
 
 async def test_booking_states_its_passes_until_it_is_cancelled(office: Office) -> None:

@@ -81,10 +81,12 @@ class Listing(Generic[T]):
         ids, items_by_id = self.ids, self.held
         at, lowest = begin, max(0, begin - (max_scanned or limit))
         matches: dict[int, T] = {}
-        while at > lowest and len(matches) < limit:
-            at -= 1
-            if fits(item := items_by_id[ids[at]]):
+        for at in reversed(range(lowest, begin)):
+            item = items_by_id[ids[at]]
+            if fits(item):
                 matches[at] = item
+                if len(matches) == limit:
+                    break
         archived = self.positions.counts.get(self.user_id)
         if wanted is None or archived is None or archived.until_cell < max(wanted.starts[0], wanted.ends[0]):
             return list(matches.values()), f"{self._position(at)}.{ids[at]}" if at else None

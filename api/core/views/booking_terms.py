@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from operator import attrgetter
 from typing import NamedTuple
 
 from deskraft.statemachine.booking import cutoff, lost_time, policies
@@ -23,17 +25,24 @@ class Terms(NamedTuple):
 
 
 NO_TERMS = Terms(0, None)
+_ID, _SPACE_ID, _USER_ID = attrgetter("id"), attrgetter("space_id"), attrgetter("user_id")
+
+
+def may_have_terms(state: State, bookings: Sequence[Booking]) -> bool:
+    """Return False if none of the bookings has terms. A list asks this once, instead of calling `terms_of` for each row."""
+    return not (
+        state.passes.payments.keys().isdisjoint(map(_ID, bookings))
+        and state.spaces.with_cutoff.isdisjoint(map(_SPACE_ID, bookings))
+        and state.accounts.own_limits.keys().isdisjoint(map(_USER_ID, bookings))
+    )
 
 
 def terms_of(state: State, booking: Booking, status: str) -> Terms:
     """Return the terms of a booking with this displayed status. A booking that is over has none."""
     if status not in LIVE:
         return NO_TERMS
-    # Lists call this function for each row, and most bookings have neither a payment nor a cutoff.
-    if status == "confirmed" and booking.id not in state.passes.payments:
-        policy = policies.policy_for(state, booking.user_id, booking.space_id, booking.seat_id)
-        if policy is None or not policy.cancel_cutoff_minutes:
-            return NO_TERMS
+    if booking.id not in state.passes.payments and not cutoff.may_apply(state, booking):
+        return NO_TERMS
     return Terms(_cancel_by_ms(state, booking), _paid(state, booking))
 
 

@@ -43,6 +43,8 @@ _made_at = attrgetter("created_at_ms")
 # Booking ids, oldest first: a tuple up to MAX_DAY_TUPLE ids, a dict above that.
 LiveOfDay = tuple[str, ...] | dict[str, None]
 
+_OWNER_AND_TIME = attrgetter("user_id", "space_id", "start_cell", "end_cell")
+
 
 class BookingStore:
     """Stores bookings, series and histories. Ending or moving a booking updates every index in the same call."""
@@ -397,7 +399,8 @@ class BookingStore:
         if booking.id in self._meetings.by_booking:
             self._meetings.note_change(booking)
         self._note_change(before, _days(before))
-        self._note_change(booking, _days(booking))
+        if _OWNER_AND_TIME(booking) != _OWNER_AND_TIME(before):
+            self._note_change(booking, _days(booking))
 
     def _leave_user(self, booking: Booking) -> None:
         user_booking_ids = self.live_by_user.get(booking.user_id, ())
@@ -408,9 +411,7 @@ class BookingStore:
                     self.live_by_user[booking.user_id] = tuple(user_booking_ids)
                     self._prune_at.pop(booking.user_id, None)
             elif len(user_booking_ids) > 1:
-                self.live_by_user[booking.user_id] = tuple(
-                    booking_id for booking_id in user_booking_ids if booking_id != booking.id
-                )
+                self.live_by_user[booking.user_id] = _without(user_booking_ids, booking.id)
             else:
                 del self.live_by_user[booking.user_id]
 
@@ -418,7 +419,7 @@ class BookingStore:
         name = seat_name(booking.space_id, booking.seat_id)
         days = self.live_by_seat[name]
         day = booking.start_cell // CELLS_PER_DAY
-        others = tuple(booking_id for booking_id in days[day] if booking_id != booking.id)
+        others = _without(days[day], booking.id)
         if others:
             days[day] = others
         elif len(days) > 1:
@@ -438,7 +439,7 @@ class BookingStore:
                 if len(others) <= MAX_DAY_TUPLE:
                     of_day[booking.user_id] = _bare(tuple(others))
             elif isinstance(others, tuple):
-                of_day[booking.user_id] = _bare(tuple(other for other in others if other != booking.id))
+                of_day[booking.user_id] = _bare(_without(others, booking.id))
             elif len(of_day) > 1:
                 del of_day[booking.user_id]
             else:
@@ -576,6 +577,10 @@ def _of_day(ids: tuple[str, ...]) -> LiveOfDay:
 
 def _bare(ids: tuple[str, ...]) -> LiveOfDay | str:
     return ids[0] if len(ids) == 1 else _of_day(ids)
+
+
+def _without(booking_ids: tuple[str, ...], booking_id: str) -> tuple[str, ...]:
+    return tuple(filter(booking_id.__ne__, booking_ids))
 
 
 def _days(booking: Booking) -> Sequence[int]:

@@ -50,8 +50,9 @@ def _record_of(tables: Tables, context: ApplyContext, booking: Booking) -> UndoR
 
 def _held(tables: Tables, user_id: str, place: Alternative) -> HeldPlace:
     space_revision = tables.spaces.by_id[place.space_id].revision
-    if any(change.space_id == place.space_id for change in tables.pending_changes.running()):
-        space_revision = ""
+    for change in tables.pending_changes.running():
+        if change.space_id == place.space_id:
+            space_revision = ""
     nearby = booked_nearby(tables, place)
     return HeldPlace(
         place=place,
@@ -69,6 +70,7 @@ def terms_of(tables: Tables, user_id: str, place: Alternative) -> Terms:
     rules = tables.spaces.rules.get(place.space_id)
     if rules is not None:
         tables.meter.charge((len(rules.zones) + len(rules.group_policies)) // 8)
+    if rules is not None and rules.zones:
         name = policies.zone_name(tables, place.space_id, place.seat_id)
         zone = next((candidate for candidate in rules.zones if candidate.zone == name), None)
     if zone is not None:
@@ -88,7 +90,9 @@ def terms_of(tables: Tables, user_id: str, place: Alternative) -> Terms:
 def booked_nearby(tables: Tables, place: Alternative) -> int:
     """Return the bitmap of a room's booked cells, from the gap before this time to the gap after it. It is 0 if there is no gap."""
     gap = gap_cells(tables, place.space_id, place.seat_id)
+    if not gap:
+        return 0
     days = tables.occupancy.seat(place.space_id, place.seat_id)
-    if not gap or days is None:
+    if days is None:
         return 0
     return cells_between(days, place.start_cell - gap, place.end_cell + gap)

@@ -32,6 +32,8 @@ class SpaceStore:
         self.picture_parts: dict[str, PicturePart] = {}  # The image parts by id, oldest upload first.
         # Derived: the ids of the spaces whose policy sets `one_seat_everywhere`.
         self.exclusive: set[str] = set()
+        # Derived: the ids of the spaces with a cancellation cutoff in their own, a group's or the rooms' policy.
+        self.with_cutoff: set[str] = set()
         self.rooms: dict[str, set[str]] = {}  # Derived: room ids by space. Empty sets are removed.
         self._labels: dict[str, tuple[Space, dict[str, str]]] = {}  # A lazy cache for `labels_of`.
         self._seat_indexes: dict[str, SeatIndex] = {}  # A lazy cache for `seat_index`.
@@ -54,6 +56,7 @@ class SpaceStore:
         for by_space in (self.by_id, self.rules, self.rooms, self._labels, self._seat_indexes):
             by_space.pop(space_id, None)
         self.exclusive.discard(space_id)
+        self.with_cutoff.discard(space_id)
 
     def drop_seat(self, space_id: str, seat_id: str) -> None:
         """Remove the details and the kiosks of a seat that its space no longer lists."""
@@ -109,6 +112,11 @@ class SpaceStore:
         self.rules[rules.space_id] = rules
         change = self.exclusive.add if rules.policy.one_seat_everywhere else self.exclusive.discard
         change(rules.space_id)
+        policies = rules.policy, rules.room_policy, *(entry.policy for entry in rules.group_policies)
+        if any(policy is not None and policy.cancel_cutoff_minutes for policy in policies):
+            self.with_cutoff.add(rules.space_id)
+        else:
+            self.with_cutoff.discard(rules.space_id)
 
     def add_kiosk(self, kiosk: Kiosk) -> None:
         """Store a kiosk, and index it by its secret hash."""
