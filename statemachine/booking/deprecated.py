@@ -6,7 +6,6 @@ This code is frozen, so that old logs replay unchanged.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
@@ -31,9 +30,6 @@ from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Limit, Policy, ZoneRules
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
-if TYPE_CHECKING:
-    from deskraft.statemachine.booking.decision import Request
-
 Places = Sequence[tuple[int, int]]  # Half-open cell ranges.
 
 
@@ -56,20 +52,6 @@ def reserving(
     details = tables.spaces.details_of(space_id, seat_id) if closed else None
     zone = None if details is None else closed.get(details.zone)
     return None if zone is None or 0 < release_ms(zone, start_cell) <= tables.now_ms else zone
-
-
-def check_request(tables: Tables, context: ApplyContext, request: Request) -> LimitViolation | None:
-    """Return the policy violation of a request to `decision.decide`, or None."""
-    return check_booking_policy(
-        tables,
-        context,
-        request.actor_id,
-        request.want,
-        request.leaving,
-        request.pending_items,
-        request.for_user_id,
-        any_seat=request.any_seat,
-    )
 
 
 def check_booking_policy(
