@@ -1,4 +1,4 @@
-"""Passes (prepaid desk days or room hours), available as `Client.passes` on both clients.
+"""Passes (prepaid desk days, desk hours or room hours), available as `Client.passes` on both clients.
 
     await client.passes.grant(10, user_id=await client.people.find("ada"), valid_until="2027-03-31", key=invoice_id)
     await client.passes.mine()
@@ -80,12 +80,14 @@ class Passes:
         expires_on: date | str = "",
         valid_until: date | str = "",
         reason: str = "",
+        repeat: Literal["monthly"] | None = None,
         key: str | None = None,
     ) -> LedgerLineView:
         """Grant passes to a person or a group. Repeating the call with the same `key` grants them only once. Raises Refused:
         "pass-expired".
 
         `valid_until` is the last booking date that the passes can pay for, and `expires_on` is the last date on which they can be spent.
+        `repeat` starts a monthly plan, or changes the amount of the existing plan from its next renewal.
         """
         body = _given(
             amount=amount,
@@ -95,8 +97,16 @@ class Passes:
             expires_on=str(expires_on),
             valid_until=str(valid_until),
             reason=reason,
+            repeat=repeat,
         )
         return await self._client.send("POST", _ALL, body, LedgerLineView, key=key)
+
+    async def stop_plan(
+        self, unit: PassUnit, *, user_id: str = "", group_id: str = "", key: str | None = None
+    ) -> LedgerLineView:
+        """Stop a monthly plan. The holder keeps the current month's passes. Raises Refused: "no-plan"."""
+        body = _given(unit=unit, user_id=user_id, group_id=group_id)
+        return await self._client.send("POST", _ALL + "/stop-plan", body, LedgerLineView, key=key)
 
     async def correct(
         self,
@@ -176,6 +186,7 @@ class BlockingPasses(Blocking):
     cost = call(Passes.cost)
     refund = call(Passes.refund)
     grant = call(Passes.grant)
+    stop_plan = call(Passes.stop_plan)
     correct = call(Passes.correct)
     balances = call(Passes.balances)
     ledger = call(Passes.ledger)

@@ -167,6 +167,7 @@ Code = Literal[
     "too-much-that-month",
     "too-late-to-cancel",
     "too-late-to-book",
+    "no-plan",  # The holder has no monthly plan of that unit.
     "no-pass",  # The user has too few passes; the result has the needed and the remaining amount.
     "pass-expired",  # The granted pass would already be expired.
     "balance-too-low",  # The correction would make the pass balance negative.

@@ -17,6 +17,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import empty_response, json_response
 from deskraft.api.core.views.pass_warnings import exempted_users, paying_users
 from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.unusable_passes import Spending, usable_accounts
 from deskraft.api.spaces.spaces.schemas import GroupId, Title
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.limits import MAX_GROUP_CHANGES
@@ -142,8 +143,11 @@ async def change_members(context: RequestContext, body: MembersBody) -> web.Resp
     # The state machine rejects the command from non-administrators.
     is_admin = caller is not None and caller.role == "admin"
     paid_before = paying_users(replica.state, user_ids) if is_admin else []
+    usable_before = usable_accounts(replica.state, user_ids) if is_admin else []
     outcome = await submit(context, command, body, translate=_api_error)
-    return warnings_response(exempted_users(replica.state, paid_before), outcome.index)
+    warnings = exempted_users(replica.state, paid_before)
+    warnings += Spending(replica.state).warnings(usable_before)
+    return warnings_response(warnings, outcome.index)
 
 
 def _api_error(context: RequestContext, outcome: Outcome) -> ApiError:

@@ -212,6 +212,11 @@ def _cell_of_local(zone_name: str, day: date, at: time) -> int:
     return int(cell)
 
 
+def optional_date(ordinal: int) -> str | None:
+    """Format a date ordinal as an ISO date. Return None for 0, which the state stores for no date."""
+    return date.fromordinal(ordinal).isoformat() if ordinal else None
+
+
 def parse_date(text: str) -> date | None:
     """Parse a date such as 2026-12-01. Return None if it is malformed or outside the bookable years."""
     if len(text) != 10 or not text.isascii():

@@ -1,18 +1,17 @@
-"""Passes. Amounts are desk days or room hours; hours may have a fraction."""
+"""Passes. Amounts are days or hours; hours may have a fraction."""
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.bookings import PersonView
+from deskraft.wire.bookings import KnownUnit, PersonView, RenewsOn
+from deskraft.wire.bookings import PassUnit as PassUnit
 from deskraft.wire.fields import Instant, known
 from deskraft.wire.groups import GroupNameView
+from deskraft.wire.spaces import PolicyWarningView
 
-# The units that requests accept; responses use the open enum `KnownUnit`.
-PassUnit = Literal["day", "room_hour"]
-KnownUnit = Annotated[str, known("day", "room_hour")]
 KnownCause = Annotated[
     str, known("moved", "unavailable", "staff", "declined", "promotion", "erased", "carried")
 ]
@@ -31,6 +30,24 @@ class LotView(Struct, frozen=True):
     valid_until: str | None = None
 
 
+class MonthlyPlanView(Struct, frozen=True):
+    """A monthly plan. On `renews_on`, the month's unused passes expire and `amount` is granted."""
+
+    amount: Amount
+    renews_on: str
+    paused: Annotated[bool, Meta(description="The holder is blocked, so the plan does not renew.")]
+
+
+class MonthlyLimitView(Struct, frozen=True):
+    """What is left of a policy's `monthly_minutes` in the current month. The next month begins on `renews_on`."""
+
+    space_id: str
+    seat_kind: Annotated[str, known("desk", "room")]
+    limit_minutes: int
+    left_minutes: int
+    renews_on: str
+
+
 class BalanceView(Struct, frozen=True):
     """The passes of a person or a group in one unit: granted + corrected = spent + expired + balance. `spent` is net of refunds."""
 
@@ -46,6 +63,7 @@ class BalanceView(Struct, frozen=True):
         list[LotView],
         Meta(description="The lots of passes, in the order in which they are spent: earliest expiry first."),
     ]
+    plan: MonthlyPlanView | None = None
 
 
 class LedgerLineView(Struct, frozen=True):
@@ -53,7 +71,9 @@ class LedgerLineView(Struct, frozen=True):
 
     number: int
     at: Instant
-    kind: Annotated[str, known("granted", "corrected", "spent", "refunded", "expired")]
+    kind: Annotated[
+        str, known("granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped")
+    ]
     unit: KnownUnit
     amount: Amount
     balance: Amount
@@ -78,6 +98,13 @@ class LedgerLineView(Struct, frozen=True):
             "one date and charges another. A `carried` line is the sum of old lines of a full ledger."
         ),
     ] = None
+    monthly_amount: Annotated[
+        Amount | None,
+        Meta(description="The plan's amount, in a line that starts, renews or changes a monthly plan."),
+    ] = None
+    warnings: Annotated[
+        tuple[PolicyWarningView, ...], Meta(description="Only in the response to a grant or correction.")
+    ] = ()
 
 
 class PassesView(Struct, frozen=True):
@@ -86,6 +113,7 @@ class PassesView(Struct, frozen=True):
     balances: list[BalanceView]
     ledger: list[LedgerLineView]
     next: str | None = None
+    monthly_limits: list[MonthlyLimitView] = []
 
 
 class BalancesView(Struct, frozen=True):
@@ -102,7 +130,7 @@ class LedgerView(Struct, frozen=True):
     next: str | None
 
 
-class CostView(Struct, frozen=True):
+class CostView(Struct, frozen=True, omit_defaults=True):
     """The current cost, in passes, of making or changing a booking."""
 
     unit: Annotated[
@@ -116,9 +144,13 @@ class CostView(Struct, frozen=True):
         Meta(description="The balance before the booking, including the passes of the person's groups."),
     ]
     affordable: bool
+    renews_on: RenewsOn = None
+    expired: Annotated[
+        Amount, Meta(description="The part of a refund that is lost, because its passes have expired.")
+    ] = 0
 
 
-class RefundView(Struct, frozen=True):
+class RefundView(Struct, frozen=True, omit_defaults=True):
     """The passes that a booking has spent, and the refund if it were cancelled or ended now.
 
     A desk day is not refunded while another booking on that date needs it.
@@ -136,3 +168,7 @@ class RefundView(Struct, frozen=True):
     if_ended: Annotated[
         Amount | None, Meta(description="The refund if the booking is ended early; null if it has not begun.")
     ]
+    expired: Annotated[
+        Amount,
+        Meta(description="What cancelling, or else ending, does not refund because its passes have expired."),
+    ] = 0

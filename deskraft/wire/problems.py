@@ -6,7 +6,16 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from deskraft.wire.bookings import AlternativeView, BookingView, Left, NextStart, PersonView, Until
+from deskraft.wire.bookings import (
+    AlternativeView,
+    BookingView,
+    LackingUnit,
+    Left,
+    NextStart,
+    PersonView,
+    RenewsOn,
+    Until,
+)
 from deskraft.wire.fields import known
 from deskraft.wire.groups import GroupNameView
 
@@ -27,6 +36,8 @@ class PlacedView(Struct, frozen=True):
     left: Left = None
     until: Until = None
     next_start: NextStart = None
+    unit: LackingUnit = None
+    renews_on: RenewsOn = None
 
 
 class EndedAssignmentView(Struct, frozen=True):
@@ -135,3 +146,5 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     ] = ""
     reading: Annotated[ReadingView | None, Meta(description="How a refused table was read.")] = None
     contact: Annotated[str, Meta(description="How to reach the front desk, if its staff can help.")] = ""
+    unit: LackingUnit = None
+    renews_on: RenewsOn = None

@@ -522,7 +522,7 @@ def _passes_changed(event: PassesChanged) -> PublicEvent:
         "kind": event.kind,
         "amount": in_units(event.unit, event.amount),
         "balance": in_units(event.unit, event.balance),
-        "by_user_id": event.by_user_id,
+        "by_user_id": event.by_user_id or None,
     }
     subject = f"groups/{event.group_id}" if event.group_id else f"users/{event.user_id}"
     users = _owners(event.user_id) if event.user_id else ()

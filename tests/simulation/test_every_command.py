@@ -33,6 +33,7 @@ def _run(seed: int) -> Alone:
         second_factors=seed % 5 == 4,
         version_4=True,
         undo=True,
+        desk_hours=True,
         restored_share=0.01,
     )
     Housekeeping(cast(World, alone)).start()

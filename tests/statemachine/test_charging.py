@@ -17,7 +17,14 @@ from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.passes import charging
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.passes.model import (
+    AccountKey,
+    Adjustment,
+    AdjustPasses,
+    Lot,
+    StartPlan,
+    StopPlan,
+)
 from deskraft.statemachine.booking.passes.transaction import Shortfall
 from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
@@ -25,6 +32,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules, ZoneRules
+from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, MONTH_MS, OPEN_CELL
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
@@ -36,6 +44,8 @@ STEPS, UPGRADE_AT = 300, 40
 
 
 class Market(Office):
+    units = ("day", "room_hour")
+
     def __init__(self, seed: int) -> None:
         super().__init__(tuple(SEATS), grace=15)
         self.rng = Random(seed)
@@ -92,7 +102,7 @@ class Market(Office):
 
     def grant(self):
         unit, day = (
-            self.rng.choice(list(UNITS)),
+            self.rng.choice(self.units),
             self.now_ms // CELL_MS // CELLS_PER_DAY + self.rng.randint(0, 1),
         )
         amount, ends_ms = (
@@ -136,20 +146,44 @@ class Market(Office):
         return self.send(rng.choice(commands), rng.choice(("ann", "ann", "ann", "bob")))
 
 
+class HourlyMarket(Market):
+    """A market under the newest rules, whose desks switch between days and hours, and whose plans renew within hours."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        for version in range(4, VERSION + 1):
+            assert self.do(RaiseVersion(version)).ok
+        self.units = tuple(UNITS)
+
+    def act(self, step):
+        rng = self.rng
+        if rng.random() < 0.2:
+            rules = self.state.spaces.rules["hq"]
+            policy = replace(rules.policy, desks_by_hour=not rules.policy.desks_by_hour)
+            assert self.set_rules(replace(rules, policy=policy)).ok
+        if rng.random() < 0.15:
+            key = AccountKey("ann", "", "desk_hour")
+            today = EPOCH_DAY + self.now_ms // CELL_MS // CELLS_PER_DAY
+            month = Lot(240, today - 1, self.now_ms + HOUR * CELL_MS)
+            self.send(rng.choice((StartPlan(key, month, 1, 0), StopPlan(key))), "root")
+        return super().act(step)
+
+
+@pytest.mark.parametrize("kind", [Market, HourlyMarket])
 @pytest.mark.parametrize(
     "seed", [*range(3), *(pytest.param(n, marks=pytest.mark.nightly) for n in range(3, 60))]
 )
-def test_random_commands_never_charge_more_passes_than_user_has(seed, monkeypatch):
+def test_random_commands_never_charge_more_passes_than_user_has(kind, seed, monkeypatch):
     def fail(*_):
         raise AssertionError("a bill was short of passes")
 
     monkeypatch.setattr(charging, "_keep_payment", fail)
-    market, codes = Market(seed), Counter()
+    market, codes = kind(seed), Counter()
     chores = *[market.grant] * 3, *[market.pass_time] * 6, market.change_rules, market.take_out_of_service
     for step in range(STEPS):
-        if step == UPGRADE_AT:
+        if step == UPGRADE_AT and kind is Market:
             assert market.do(RaiseVersion(4)).ok
-        if step == 3 * UPGRADE_AT:
+        if step == 3 * UPGRADE_AT and kind is Market:
             assert market.do(RaiseVersion(5)).ok
         if step % 100 == 99:
             market.change_group()

@@ -104,9 +104,20 @@ async def _holdings(
     if meetings_only:
         return HoldingsView(receiver.login, movable, len(series_ids), staying, 0, 0, 0, [])
     accounts = {unit: state.passes.accounts.get(AccountKey(user_id, "", unit)) for unit in UNITS}
-    days, hours = (in_units(unit, account.balance if account else 0) for unit, account in accounts.items())
+    balances = {unit: in_units(unit, account.balance if account else 0) for unit, account in accounts.items()}
     desks, groups = (
         rules.current_desks(state, user_id, now_ms),
         group_names(state, state.accounts.groups_of(user_id)),
     )
-    return HoldingsView(receiver.login, movable, len(series_ids), staying, len(desks), days, hours, groups)
+    return HoldingsView(
+        receiver.login,
+        movable,
+        len(series_ids),
+        staying,
+        len(desks),
+        day_passes=balances["day"],
+        room_hours=balances["room_hour"],
+        groups=groups,
+        desk_hours=balances["desk_hour"],
+        monthly_plans=sum(1 for account in accounts.values() if account and account.plan),
+    )

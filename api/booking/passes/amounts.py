@@ -1,20 +1,22 @@
-"""Converts a pass amount and its expiry dates into a `Lot`."""
+"""Converts a pass amount and its expiry dates into a `Lot`, or into the first month of a plan."""
 
 from __future__ import annotations
 
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 
 from deskraft.api.core.local_time import first_instant, zone_of
-from deskraft.statemachine.booking.passes.model import Lot
+from deskraft.statemachine.booking.passes.model import Adjustment, Lot, StartPlan
+from deskraft.statemachine.booking.passes.plans import renewal_after
 from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.limits import MAX_PASS_AMOUNT
+from deskraft.statemachine.record import CELL_SECONDS
 from deskraft.statemachine.state import State
 
 _ROUNDING_MINUTES = 0.01  # Tolerance for rounding error, because hours are displayed with four decimals.
 
 
 def stored_amount(unit: Unit, amount: float) -> int:
-    """Convert an amount to its stored form: whole days, or minutes for room hours. Raises ValueError with the reason if it is invalid."""
+    """Convert an amount to its stored form: whole days, or minutes for hours. Raises ValueError with the reason if it is invalid."""
     if not abs(amount) <= MAX_PASS_AMOUNT:
         raise ValueError(f"must be at most {MAX_PASS_AMOUNT}")
     if is_per_date(unit):
@@ -33,7 +35,23 @@ def lot_of(state: State, amount: int, expires_on: date | None, valid_until: date
     last_day = min(filter(None, (expires_on, valid_until)), default=None)
     if last_day is None:
         return Lot(amount)
-    zones = {space.timezone for space in state.spaces.by_id.values()} or {"UTC"}
-    ends = max(first_instant(zone_of(name), last_day + timedelta(days=1), 0) for name in zones)
+    ends = max(first_instant(zone_of(name), last_day + timedelta(days=1), 0) for name in _zones(state))
     expires, valid = (day.toordinal() if day else 0 for day in (expires_on, valid_until))
     return Lot(amount, expires, ends * 1000, valid)
+
+
+def plan_of(state: State, grant: Adjustment, now_ms: int) -> StartPlan:
+    """Build the command that repeats a grant each month. The plan begins today in the time zone where dates end last."""
+    clocks = (datetime.fromtimestamp(now_ms // 1000, zone_of(name)) for name in _zones(state))
+    now = min(clocks, key=_offset_cells)
+    last_day = date.fromordinal(renewal_after(now.toordinal(), now.day) - 1)
+    lot = lot_of(state, grant.lot.amount, last_day)
+    return StartPlan(grant.key, lot, now.day, _offset_cells(now), grant.reason)
+
+
+def _offset_cells(moment: datetime) -> int:
+    return (moment.utcoffset() or timedelta()) // timedelta(seconds=CELL_SECONDS)
+
+
+def _zones(state: State) -> set[str]:
+    return {space.timezone for space in state.spaces.by_id.values()} or {"UTC"}

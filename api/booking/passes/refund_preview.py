@@ -11,19 +11,19 @@ from deskraft.api.auth.rights import acts_as_staff, acts_for
 from deskraft.api.core.problems import ApiError
 from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
+from deskraft.api.core.views.booking_terms import shown_passes
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import cutoff, lost_time
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking
 from deskraft.statemachine.booking.passes import bills
-from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import Unit, in_units
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
-from deskraft.wire.passes import RefundView
+from deskraft.wire.passes import Amount, RefundView
 
 ROUTES = Routes()
 
@@ -52,31 +52,33 @@ async def preview_refund(context: RequestContext, _: None) -> web.Response:
 
 
 def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Booking) -> RefundView:
-    payments = [
-        paid for paid in bills.payment_of(state, booking).paid if paid.account_number != PAID_ELSEWHERE
-    ]
-    unit: Unit = payments[0].key.unit if payments else "day"
+    passes = shown_passes(state, booking)
+    unit: Unit = passes[0].key.unit if passes else "day"
 
-    def refund(bill: bills.Bill) -> int | float:
+    def refund(bill: bills.Bill) -> tuple[Amount, Amount]:
+        """Return the passes that a bill would return, and those that would expire at once."""
         trial = Transaction(state, reading)
-
-        def balance() -> int:
-            accounts = map(trial.account, {paid.key for paid in payments if paid.key.unit == unit})
-            return sum(account.balance for account in accounts if account is not None)
-
-        before = balance()
+        for paid in passes:
+            trial.account(paid.key)
+        trial.lines.clear()  # An overdue expiry or renewal is no part of the refund.
         settle(trial, *bill)
-        return in_units(unit, balance() - before)
+        returned = trial.total(unit, "spent", "refunded", "expired")
+        return in_units(unit, returned), in_units(unit, -trial.total(unit, "expired"))
 
-    if_cancelled: int | float | None = None
-    if_ended: int | float | None = None
-    if cutoff.check_cancel_policy(state, reading, actor_id, booking) is None:
-        cancelled = replace(booking, status="cancelled", cancelled_at_ms=reading.now_ms)
-        if_cancelled = refund(bills.after_end(state, reading, booking, cancelled, actor_id, revoked=False))
+    if_cancelled: Amount | None = None
+    if_ended: Amount | None = None
+    expired: Amount = 0
     if booking.start_cell * CELL_MS <= reading.now_ms:
         end_cell = lost_time.slot_end(state, booking, max(reading.now_ms, booking.start_cell * CELL_MS + 1))
         if_ended = 0
         if end_cell < booking.end_cell:
-            if_ended = refund(bills.after_change(state, reading, actor_id, booking, end_cell, waits=False))
-    total = sum(paid.lot.amount for paid in payments if paid.key.unit == unit)
-    return RefundView(unit if payments else None, in_units(unit, total), if_cancelled, if_ended)
+            if_ended, expired = refund(
+                bills.after_change(state, reading, actor_id, booking, end_cell, waits=False)
+            )
+    if cutoff.check_cancel_policy(state, reading, actor_id, booking) is None:
+        cancelled = replace(booking, status="cancelled", cancelled_at_ms=reading.now_ms)
+        if_cancelled, expired = refund(
+            bills.after_end(state, reading, booking, cancelled, actor_id, revoked=False)
+        )
+    total = sum(paid.lot.amount for paid in passes)
+    return RefundView(unit if passes else None, in_units(unit, total), if_cancelled, if_ended, expired)

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
+from deskraft.api.core.local_time import instant_of_ms
 from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
-from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE
+from deskraft.statemachine.booking.passes.model import NEVER_MS, PAID_ELSEWHERE, Paid
 from deskraft.statemachine.booking.passes.units import in_units
 from deskraft.statemachine.limits import PROMOTION_RETURN_MS
 from deskraft.statemachine.record import CELL_MS
@@ -69,13 +70,23 @@ def _cancel_by_ms(state: State, booking: Booking) -> int:
     return deadline_ms
 
 
-def _paid(state: State, booking: Booking) -> PaidView | None:
+def shown_passes(state: State, booking: Booking) -> list[Paid]:
+    """Return the passes that accounts have paid for a booking, in one unit. Its own desk hours outrank a shared desk day."""
     payment = state.passes.payments.get(booking.id)
     if payment is None:
+        return []
+    passes = [paid for paid in payment.paid if paid.account_number != PAID_ELSEWHERE]
+    hours = [paid for paid in passes if paid.key.unit == "desk_hour"]
+    return hours or [paid for paid in passes if paid.key.unit == passes[0].key.unit]
+
+
+def _paid(state: State, booking: Booking) -> PaidView | None:
+    passes = shown_passes(state, booking)
+    if not passes:
         return None
-    parts = [paid for paid in payment.paid if paid.account_number != PAID_ELSEWHERE]
-    if not parts:
-        return None
-    unit = parts[0].key.unit
-    amount = sum(paid.lot.amount for paid in parts if paid.key.unit == unit)
-    return PaidView(unit, in_units(unit, amount))
+    unit = passes[0].key.unit
+    amount = sum(paid.lot.amount for paid in passes)
+    expires_ms = min(paid.lot.expires_ms for paid in passes)
+    return PaidView(
+        unit, in_units(unit, amount), None if expires_ms == NEVER_MS else instant_of_ms(expires_ms)
+    )

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, islice
 
 from deskraft.api.core.views.people import person_view
+from deskraft.api.core.views.unusable_passes import after_switch
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
@@ -33,6 +34,7 @@ def space_warnings(state: State, rules: SpaceRules, before: SpaceRules | None = 
         _general_warnings(rules),
         _group_warnings(state, rules),
         *([_own_warnings(state, rules, state.accounts.own_limits)] if _charges_anyone(rules) else []),
+        after_switch(state, before or rules, rules),
     )
     return list(islice(dict.fromkeys(warnings), MAX_WARNINGS))
 
@@ -174,7 +176,9 @@ def _exemption(
 
 
 def _allows_several_seats(rules: SpaceRules, policy: Policy) -> bool:
-    return (policy.passes_required or bool(_paid_zones(rules))) and not policy.one_seat_at_a_time
+    if policy.one_seat_at_a_time or policy.desks_by_hour:
+        return False
+    return policy.passes_required or bool(_paid_zones(rules))
 
 
 def _charges_anyone(rules: SpaceRules) -> bool:

@@ -196,6 +196,7 @@ class PolicyBody(Body, frozen=True, omit_defaults=True):
     one_seat_everywhere: bool | UnsetType = UNSET
     approval_minutes: PolicyNumber | UnsetType = UNSET
     passes_required: bool | UnsetType = UNSET
+    desks_by_hour: bool | UnsetType = UNSET
 
 
 class ZoneRulesBody(Body, frozen=True, omit_defaults=True):

@@ -14,13 +14,23 @@ from zoneinfo import ZoneInfo
 from msgspec.structs import replace
 
 from deskraft.api.core.json_encoding import encode
-from deskraft.api.core.local_time import grid_for, instant_of_cell, instant_of_ms, window_of, zone_of
+from deskraft.api.core.local_time import (
+    grid_for,
+    instant_of_cell,
+    instant_of_ms,
+    optional_date,
+    window_of,
+    zone_of,
+)
 from deskraft.api.core.transport.content import Content, ResponseCache
 from deskraft.api.core.views.serializers import seats_shown
 from deskraft.statemachine.booking import decision, personal_limits, policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
+from deskraft.statemachine.booking.passes.dues import within
+from deskraft.statemachine.booking.passes.model import Due
 from deskraft.statemachine.booking.passes.prices import is_required_somewhere
+from deskraft.statemachine.booking.passes.settlement import idle_dues
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY, Policy, Space
@@ -99,10 +109,13 @@ def _made(state: State, space: Space, day: date, reader_id: str, policy: Policy,
         return b""
     context, zone = ApplyContext(0, now_ms), zone_of(space.timezone)
     first_slot = trial_place(state, space, start_cell, 1)
-    payer = payer_for(state, context, reader_id, reader_id, first_slot)
+    payer = payer_for(
+        state, context, reader_id, reader_id, _cheapest_slot(state, reader_id, first_slot, count, now_ms)
+    )
     shown = [seat.id for seat in seats_shown(state, space, reader_id)] if payer else []
     unpaid = [seat_id for seat_id in shown if payer and payer.check_seat(seat_id)]
-    no_pass = payer.check_all_seats(shown) if payer else None
+    desks_first = sorted(shown, key=lambda seat_id: state.spaces.is_room(space.id, seat_id))
+    no_pass = payer.check_all_seats(desks_first) if payer else None
     room_id = min(state.spaces.rooms.get(space.id, ()), default="")
 
     def place(first: int, slots: int) -> BookSeat:
@@ -164,6 +177,24 @@ def _fields(prefix: bytes, refusals: list[SlotRefusalView | None], minutes: int 
     return text if minutes is None else text + b',"%bmax_minutes":%d' % (prefix, minutes)
 
 
+def _cheapest_slot(state: State, user_id: str, first_slot: BookSeat, count: int, now_ms: int) -> BookSeat:
+    """Return a slot of the day that the user's desk hours have paid for but that is given up, or else the first slot.
+
+    After a no-show, the user can book that time again even with an empty balance.
+    """
+    if user_id not in state.passes.payments_of:
+        return first_slot
+    start_cell = first_slot.start_cell
+    slot_cells = first_slot.grid.slot_cells
+    day = Due("desk_hour", first_slot.space_id, 0, start_cell, start_cell + count * slot_cells)
+    for booking_id in state.passes.hourly_payments_near(user_id, [day]):
+        idle = idle_dues(state, state.passes.payments[booking_id], day.unit)
+        for due in within(idle, max(start_cell, now_ms // CELL_MS), day.end_cell):
+            last_slot = (due.end_cell - 1 - start_cell) // slot_cells
+            return replace(first_slot, start_cell=start_cell + last_slot * slot_cells)
+    return first_slot
+
+
 def _refusals(
     context: ApplyContext, zone: ZoneInfo, decide: _Decide, count: int, longest: int
 ) -> list[SlotRefusalView | None]:
@@ -189,7 +220,15 @@ def refusal_view(violation: decision.Violation, zone: ZoneInfo) -> SlotRefusalVi
         return SlotRefusalView(code)
     until = instant_of_ms(limit.until_ms, zone) if limit.until_ms else None
     next_start = instant_of_cell(limit.next_cell, zone) if limit.next_cell else None
-    return SlotRefusalView(code, limit.value or None, limit.left, until, next_start)
+    return SlotRefusalView(
+        code,
+        limit.value or None,
+        limit.left,
+        until,
+        next_start,
+        limit.unit or None,
+        optional_date(limit.renews_on),
+    )
 
 
 def _allowed_run(decide: _Decide, first: int, slots: int) -> int:

@@ -10,6 +10,8 @@ export const MAX_SEARCH = 254;
 export const MAX_SERIES_BOOKINGS = 60;
 export const MIN_LOGIN = 3;
 export const MIN_PASSWORD = 8;
+export const PASS_UNITS = ["day", "desk_hour", "room_hour"];
+export const PASS_UNITS_PER_DATE = ["day"];
 export const REFUSALS_BY_OTHER_BOOKINGS = [
   "too-many-live",
   "too-many-that-day",

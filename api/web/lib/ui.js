@@ -4,6 +4,7 @@ import { Problem } from "./api.js";
 import { byId, el, find, findAll, icon, withTimes } from "./dom.js";
 import { REFUSALS_FOR_FRONT_DESK } from "./facts.js";
 import { knows, translate } from "./i18n.js";
+import { shortfallText } from "./pass_amounts.js";
 import { Dismissed, needLogIn } from "./session.js";
 import { durationName, localMoment } from "./time.js";
 
@@ -103,6 +104,7 @@ export function refusalText(code, body) {
 }
 
 function reasonText(key, body) {
+  if (body.unit) return shortfallText(body);
   const { limit, left, until, next_start: next, groups = [] } = body;
   const whose = groups.map((each) => each.name).join(", ");
   const times = { limitTime: durationName(limit ?? 0), leftTime: durationName(left ?? 0) };

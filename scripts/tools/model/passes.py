@@ -53,25 +53,25 @@ def violations(state: State) -> list[str]:
 
 
 def _is_paid(payment: Payment) -> bool:
-    """Return whether the payment covers each desk day exactly once, and all minutes of a room.
-
-    With a pending change, the amount must cover either the old or the new booking, and must not exceed the sum of both.
-    """
-    places = payment.dues, payment.approved_dues
-    days = {(due.space_id, due.day) for dues in places for due in dues if due.unit == "day"}
-    minutes = [
-        5
-        * len(
-            {
-                (due.space_id, cell)
-                for due in dues
-                if due.unit != "day"
-                for cell in range(due.start_cell, due.end_cell)
-            }
-        )
-        for dues in places
-    ]
-    is_limited = any(paid.lot.valid_until for paid in payment.paid)
+    """Return whether the payment covers each desk day exactly once, and all minutes of each hourly unit."""
+    days = {(due.space_id, due.day) for due in payment.dues + payment.approved_dues if due.unit == "day"}
     paid_days = sorted((paid.space_id, paid.day) for paid in payment.paid if paid.key.unit == "day")
-    paid_minutes = sum(paid.lot.amount for paid in payment.paid if paid.key.unit != "day")
-    return paid_days == sorted(days) and max(minutes) <= paid_minutes <= (sum if is_limited else max)(minutes)
+    return paid_days == sorted(days) and all(
+        _are_minutes_paid(payment, unit) for unit in ("room_hour", "desk_hour")
+    )
+
+
+def _are_minutes_paid(payment: Payment, unit: str) -> bool:
+    """With a pending change, the amount must cover either the old or the new booking, and must not exceed the sum of both."""
+    minutes = []
+    for dues in payment.dues, payment.approved_dues:
+        cells = {
+            (due.space_id, cell)
+            for due in dues
+            if due.unit == unit
+            for cell in range(due.start_cell, due.end_cell)
+        }
+        minutes.append(5 * len(cells))
+    is_limited = any(paid.lot.valid_until for paid in payment.paid)
+    paid_minutes = sum(paid.lot.amount for paid in payment.paid if paid.key.unit == unit)
+    return max(minutes) <= paid_minutes <= (sum if is_limited else max)(minutes)

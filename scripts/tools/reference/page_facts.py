@@ -21,6 +21,7 @@ from deskraft.statemachine.accounts.factors.model import RequiredOf
 from deskraft.statemachine.accounts.registration.model import Registration
 from deskraft.statemachine.accounts.sso_settings.model import FirstLogIn
 from deskraft.statemachine.booking.checkin.rules import EARLY_MS
+from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.booking.policy_refusals import POLICY_REFUSALS, caused_by
 from deskraft.statemachine.spaces.spaces.model import Attribute
 from deskraft.statemachine.spaces.spaces.seat_fields import FieldKind
@@ -42,6 +43,8 @@ _FOR_MEMBERS: Facts = {
     "MAX_SERIES_BOOKINGS": limits.MAX_SERIES_BOOKINGS,
     "MIN_LOGIN": login_names.MIN_CHARACTERS,
     "MIN_PASSWORD": password_strength.MIN_CHARACTERS,
+    "PASS_UNITS": sorted(UNITS),
+    "PASS_UNITS_PER_DATE": [unit for unit, traits in UNITS.items() if traits.per_date],
     "REFUSALS_BY_OTHER_BOOKINGS": caused_by("other bookings"),
     "REFUSALS_BY_TIME": caused_by("time"),
     "REFUSALS_FOR_FRONT_DESK": contacts.REFUSALS_FOR_FRONT_DESK,

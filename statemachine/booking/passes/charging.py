@@ -5,7 +5,7 @@ created (`placement.confirm`), changed (`relocation.relocate`), approved or ende
 what the booking owes, and `settlement.py` transfers the passes.
 
 A request is charged when it is made. A pending change is charged for both its approved and its requested dates, or for the
-longer time in a room, so that neither approving nor declining it needs another pass.
+longer time in hours, so that neither approving nor declining it needs another pass.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class Payer:
         self._pending_items: Sequence[BookSeat] = (
             () if isinstance(pending_items, Transaction) else pending_items
         )
-        self.tariff = Tariff(tables, user_id, want.space_id)
+        self.tariff = Tariff(tables, user_id, want.space_id, leaving)
         self._known: dict[object, LimitViolation | None] = {}
 
     def check_seat(self, seat_id: str) -> LimitViolation | None:
@@ -68,7 +68,8 @@ class Payer:
         cache_key = unit, self._leaving and policies.zone_name(self._tables, self._want.space_id, seat_id)
         if cache_key not in self._known:
             self._known[cache_key] = shortfall_violation(
-                self.try_to_pay(self._trial or Transaction(self._tables, self._context), seat_id)
+                self._tables,
+                self.try_to_pay(self._trial or Transaction(self._tables, self._context), seat_id),
             )
         return self._known[cache_key]
 
@@ -122,9 +123,14 @@ def payer_for(
     return Payer(tables, context, actor_id, user_id, want, leaving, pending_items)
 
 
-def shortfall_violation(shortfall: Shortfall | None) -> LimitViolation | None:
+def shortfall_violation(tables: Tables, shortfall: Shortfall | None) -> LimitViolation | None:
     """Convert a shortfall of passes into a `no-pass` violation. Return None if there is no shortfall."""
-    return None if shortfall is None else ("no-pass", Limit(shortfall.needed, left=shortfall.available))
+    if shortfall is None:
+        return None
+    limit = Limit(shortfall.needed, left=shortfall.available)
+    if tables.version >= gates.SHORTFALL_NAMES_UNIT:
+        limit = replace(limit, unit=shortfall.unit, renews_on=shortfall.renews_on)
+    return "no-pass", limit
 
 
 def _price(tables: Tables, user_id: str, want: BookSeat) -> Dues:
@@ -186,7 +192,9 @@ def note_prepaid(tables: Tables, context: ApplyContext, booking: Booking, want: 
         for item, amount in amounts(dues).items()
     )
     context.work += TRIAL_WORK * (1 + len(paid))
-    tables.passes.put_payment(Payment(booking.id, booking.user_id, dues, (), paid))
+    tables.passes.put_payment(
+        Payment(booking.id, booking.user_id, dues, (), paid, by_hour=unit == "desk_hour")
+    )
 
 
 def charge_change(

@@ -1,4 +1,4 @@
-"""Passes: records, the command and its event. Amounts are days or minutes, depending on the unit (`units.py`)."""
+"""Passes: records, commands and their event. Amounts are days or minutes, depending on the unit (`units.py`)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.record import Record
 
-LineKind = Literal["granted", "corrected", "spent", "refunded", "expired"]
+LineKind = Literal["granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped"]
 # The reason for a ledger line; empty for an ordinary booking, cancellation or expiry.
 Cause = Literal["", "moved", "unavailable", "staff", "declined", "promotion", "erased"]
 NEVER_MS = 1 << 62  # The expiry time of passes that never expire.
@@ -53,6 +53,28 @@ class Lot(Record, frozen=True):
         return not self.valid_until or day <= self.valid_until
 
 
+class MonthlyPlan(Record, frozen=True):
+    """A grant that repeats on `day_of_month`. Its next renewal is on the date `renews_on`, which begins at `renews_ms`.
+
+    `utc_offset`, in cells, locates midnight as long as the state has no time zone data.
+    """
+
+    amount: int
+    day_of_month: int
+    utc_offset: int
+    renews_on: int
+    renews_ms: int
+    paused: bool = False  # The renewal is overdue, and waits until the holder is unblocked.
+    unannounced: int = 0  # The amount of a renewal whose event the timer has not recorded yet.
+
+    @property
+    def due_ms(self) -> int:
+        """The time at which the plan needs its account's timer."""
+        if self.unannounced:
+            return 1  # At once.
+        return NEVER_MS if self.paused else self.renews_ms
+
+
 class PassAccount(Record, frozen=True):
     """The passes of one holder and unit. `number` distinguishes the account from that of a deleted group with the same id.
 
@@ -66,6 +88,7 @@ class PassAccount(Record, frozen=True):
     spent: int = 0
     expired: int = 0
     lots: tuple[Lot, ...] = ()
+    plan: MonthlyPlan | None = None
 
     @property
     def balance(self) -> int:
@@ -109,7 +132,8 @@ class Payment(Record, frozen=True):
     `approved_dues` is the cost of the seat and time that a pending change reverts to if declined. `forfeited` holds the dues
     that can no longer be refunded. `affected_ms` is when a closure or a seat outage affected the booking, which was kept.
     `unseen` marks a waitlist promotion that came too late for the user to notice. `lost` holds the cell ranges that the
-    booking had already lost at `recorded_ms`, when its space, its seat or the booking itself last changed.
+    booking had already lost at `recorded_ms`, when its space, its seat or the booking itself last changed. `by_hour` marks a
+    desk that is priced in desk hours, even while a desk day pays for its date.
     """
 
     booking_id: str
@@ -122,6 +146,7 @@ class Payment(Record, frozen=True):
     unseen: bool = False
     lost: tuple[tuple[int, int], ...] = ()
     recorded_ms: int = 0
+    by_hour: bool = False
 
 
 class LedgerLine(Record, frozen=True):
@@ -148,6 +173,7 @@ class LedgerLine(Record, frozen=True):
     cause: Cause = ""
     reverses: int = 0
     carried: bool = False  # True for the sum of old lines of a full ledger.
+    monthly_amount: int = 0  # The plan's amount, in a line that starts, renews or changes a plan.
 
 
 class Adjustment(Record, frozen=True):
@@ -169,6 +195,25 @@ class AdjustPasses(Record, frozen=True, tag=300):
     items: tuple[Adjustment, ...]
 
 
+class StartPlan(Record, frozen=True, tag=301):
+    """Grant passes now and again each month, as staff. `lot` is the first month, and expires at the first renewal.
+
+    If the holder already has a plan of that unit, nothing is granted, and the new amount applies from that plan's next renewal.
+    """
+
+    key: AccountKey
+    lot: Lot
+    day_of_month: int
+    utc_offset: int
+    reason: str = ""
+
+
+class StopPlan(Record, frozen=True, tag=302):
+    """End a monthly plan, as staff. The holder keeps the current month's passes."""
+
+    key: AccountKey
+
+
 class Adjusted(Record, frozen=True, tag="passes-adjusted"):
     """The result of a single adjustment: its ledger line, without the reason."""
 
@@ -176,7 +221,7 @@ class Adjusted(Record, frozen=True, tag="passes-adjusted"):
 
 
 class PassesChanged(Record, frozen=True, tag="passes-changed"):
-    """Staff granted or corrected passes. Passes spent on bookings emit no event and appear only in the ledger."""
+    """Staff changed a balance or a plan, or a plan renewed. Passes spent on bookings emit no event and appear only in the ledger."""
 
     user_id: str
     group_id: str
@@ -188,5 +233,5 @@ class PassesChanged(Record, frozen=True, tag="passes-changed"):
     at_ms: int
 
 
-PassCommand = AdjustPasses
+PassCommand = AdjustPasses | StartPlan | StopPlan
 PassEvent = PassesChanged

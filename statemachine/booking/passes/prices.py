@@ -1,4 +1,5 @@
 """The price of a booking in passes: one desk day for each local date that a desk booking touches, and a room's time by the minute.
+With `desks_by_hour`, a desk costs its time too.
 
 The policy of the booking's owner, or the seat's zone, can require passes. Guests and administrators need none. A member always
 pays for their own booking, even if another user makes it.
@@ -7,7 +8,7 @@ pays for their own booking, even if another user makes it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from functools import lru_cache
+from functools import cached_property, lru_cache
 
 from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.users.model import NOBODY
@@ -15,7 +16,7 @@ from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.passes.dues import Dues
 from deskraft.statemachine.booking.passes.model import Due
-from deskraft.statemachine.booking.passes.units import Unit, is_per_date
+from deskraft.statemachine.booking.passes.units import UNITS, Unit, desk_unit, is_per_date
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, offset_at
 from deskraft.statemachine.spaces.spaces.model import DAYS_OF_WEEK, Offsets
@@ -35,16 +36,31 @@ def is_required_somewhere(tables: Tables, user_id: str, space_id: str) -> bool:
 
 
 class Tariff:
-    """Determines, for one user and space, which seats require passes and in which unit."""
+    """Determines, for one user and space, which seats require passes and in which unit.
 
-    def __init__(self, tables: Tables, user_id: str, space_id: str) -> None:
+    `changing` is a booking that is being changed. It keeps the unit in which it was paid, whatever the policy says now.
+    """
+
+    def __init__(self, tables: Tables, user_id: str, space_id: str, changing: Booking | None = None) -> None:
         self._tables, self._space_id = tables, space_id
+        self._user_id = user_id
+        self._changing = changing
         self.everywhere = False
         self._zones: set[str] = set()
         if is_required_somewhere(tables, user_id, space_id):
             policy, rules = policies.policy_for(tables, user_id, space_id), tables.spaces.rules.get(space_id)
             self.everywhere = policy is not None and policy.passes_required
             self._zones = {zone.zone for zone in (rules.zones if rules else ()) if zone.passes_required}
+
+    @cached_property
+    def _desk_unit(self) -> Unit:
+        payment = self._tables.passes.payments.get(self._changing.id) if self._changing else None
+        if payment is not None:
+            for due in payment.dues + payment.approved_dues:
+                if due.space_id == self._space_id and UNITS[due.unit].seat_kind == "desk":
+                    return desk_unit(by_hour=payment.by_hour)
+        policy = policies.policy_for(self._tables, self._user_id, self._space_id)
+        return desk_unit(by_hour=policy is not None and policy.desks_by_hour)
 
     @property
     def varies(self) -> bool:
@@ -59,7 +75,7 @@ class Tariff:
 
     def unit_if_charged(self, seat_id: str) -> Unit:
         """Return the unit that pays for a seat where passes are required."""
-        return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else "day"
+        return "room_hour" if self._tables.spaces.is_room(self._space_id, seat_id) else self._desk_unit
 
 
 def cheapest_first(tables: Tables, user_id: str, space_id: str, seat_ids: Iterable[str]) -> Iterator[str]:

@@ -1,6 +1,7 @@
 """The principles of charging, as `docs/integrating/bookings.md` states them. `bills.py` combines them into a booking's bill.
 
-Two principles concern the passes and not the dues. They are `settlement.never_pay_twice` and `refunds.keep_usable`.
+The principles that depend on the passes themselves are `settlement.never_pay_twice`, `settlement.paid_date_costs_no_hours` and
+`refunds.keep_usable`.
 """
 
 from __future__ import annotations
@@ -118,7 +119,7 @@ def change_costs_what_it_adds(
     Time that the booking already holds keeps its price, even if it was booked before passes were required. Past slots add no cost.
     On a replacement for an unusable seat, time that was free stays free, whatever the new seat costs.
     """
-    tariff = prices.Tariff(tables, before.user_id, want.space_id)
+    tariff = prices.Tariff(tables, before.user_id, want.space_id, before)
     unit = tariff.unit_of(want.seat_id)
     retained: Dues = ()
     added = prices.price(tables, unit, want)

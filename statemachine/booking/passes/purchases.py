@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine.booking.passes.dues import Item
 from deskraft.statemachine.booking.passes.model import AccountKey, Lot
-from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
+from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction, next_renewal
 from deskraft.statemachine.booking.passes.units import UNITS
 
 Needs = dict[Item, int]
@@ -44,7 +44,7 @@ def choose_lots(transaction: Transaction, user_id: str, needs: Needs) -> list[Pu
         needed = sum(needs[item] for item in items)
         available = sum(purchase.lot.amount for purchase in chosen)
         if available < needed:
-            return Shortfall(unit, needed, available)
+            return Shortfall(unit, needed, available, next_renewal(accounts))
         purchases += chosen
     return sorted(purchases, key=lambda purchase: purchase.item.day)
 

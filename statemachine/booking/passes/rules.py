@@ -1,4 +1,4 @@
-"""The rules for granting, correcting and expiring passes. `charging.py` handles spending them on bookings."""
+"""The rules for granting, correcting, renewing and expiring passes. `charging.py` handles spending them on bookings."""
 
 from __future__ import annotations
 
@@ -18,23 +18,28 @@ from deskraft.statemachine.booking.passes.model import (
     LedgerLine,
     LineKind,
     Lot,
+    MonthlyPlan,
     PassAccount,
     PassesChanged,
+    StartPlan,
+    StopPlan,
 )
+from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_holders
 from deskraft.statemachine.limits import (
     MAX_IMPORTED,
-    MAX_PASS_ACCOUNTS,
     MAX_PASS_AMOUNT,
     MAX_PASS_LOTS,
     MAX_REASON_CHARS,
 )
 from deskraft.statemachine.outcomes import Code, Outcome
 from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.registry import rule, timer_handler
 from deskraft.statemachine.spaces.imports.model import Imported
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE
 
@@ -62,16 +67,70 @@ def adjust_passes(
     return _commit_line(transaction, result)
 
 
+@rule(StartPlan, bulk=True)
+def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, command: StartPlan) -> Outcome:
+    """Start a monthly plan or change its amount, as staff of any space. Return the ledger line."""
+    if not policies.tends_some_desk(tables, envelope.scope):
+        return context.refuse("forbidden")
+    if not _is_plan_valid(command, context.now_ms):
+        return context.refuse("malformed")
+    refusal = _check_holder(tables, command.key)
+    if refusal is not None:
+        return context.refuse(refusal)
+    transaction = Transaction(tables, context)
+    account = transaction.open(command.key)
+    lot = command.lot
+    facts = {"by_user_id": envelope.scope, "reason": command.reason, "monthly_amount": lot.amount}
+    if account.plan is None:
+        plan = MonthlyPlan(
+            lot.amount, command.day_of_month, command.utc_offset, lot.expires_on + 1, lot.expires_ms
+        )
+        refusal = _credit(transaction, replace(account, plan=plan), lot, "granted", **facts)
+        if refusal is not None:
+            return context.refuse(refusal)
+    else:
+        transaction.set_plan(account, replace(account.plan, amount=lot.amount))
+        transaction.write(account.key, "plan-changed", Lot(0), account.balance, **facts)
+    return _commit_line(transaction, transaction.lines[-1])
+
+
+@rule(StopPlan, bulk=True)
+def stop_plan(tables: Tables, context: ApplyContext, envelope: Envelope, command: StopPlan) -> Outcome:
+    """End a monthly plan, as staff of any space. Return the ledger line."""
+    if not policies.tends_some_desk(tables, envelope.scope):
+        return context.refuse("forbidden")
+    refusal = _check_holder(tables, command.key)
+    if refusal is not None:
+        return context.refuse(refusal)
+    account = tables.passes.accounts.get(command.key)
+    if account is None or account.plan is None:
+        return context.refuse("no-plan")
+    _catch_up(tables, context, command.key)
+    transaction = Transaction(tables, context)
+    account = transaction.set_plan(transaction.open(command.key), None)
+    transaction.write(account.key, "plan-stopped", Lot(0), account.balance, by_user_id=envelope.scope)
+    return _commit_line(transaction, transaction.lines[-1])
+
+
 def _commit_line(transaction: Transaction, line: LedgerLine) -> Outcome:
     """Commit one change by staff, announce and audit it, and return its ledger line."""
     tables, context = transaction.tables, transaction.context
     transaction.commit()
     position = announce(context, line)
     holder_id = line.key.user_id or line.key.group_id
-    detail = f"{in_units(line.key.unit, line.amount):+} {line.key.unit}"
+    detail = _audit_detail(line)
     audit.record(tables, context.index, position, line.by_user_id, f"passes-{line.kind}", holder_id, detail)
     _serve_credited(tables, context, [line])
     return Outcome("ok", context.index, position, Adjusted(replace(line, reason="")))
+
+
+def _audit_detail(line: LedgerLine) -> str:
+    unit = line.key.unit
+    if line.kind == "plan-stopped":
+        return unit
+    if line.monthly_amount:
+        return f"{in_units(unit, line.monthly_amount):+} {unit} monthly"
+    return f"{in_units(unit, line.amount):+} {unit}"
 
 
 def _import_balances(
@@ -114,6 +173,17 @@ def _serve_credited(tables: Tables, context: ApplyContext, lines: list[LedgerLin
 def _is_valid(item: Adjustment) -> bool:
     has_one_holder = bool(item.key.user_id) != bool(item.key.group_id)
     return has_one_holder and _is_amount_valid(item) and _are_terms_valid(item.lot) and _is_reason_valid(item)
+
+
+def _is_plan_valid(command: StartPlan, now_ms: int) -> bool:
+    utc_today = EPOCH_DAY + now_ms // policies.DAY_MS
+    return (
+        _is_valid(Adjustment("grant", command.key, command.lot, command.reason))
+        and 0 < command.lot.expires_on <= utc_today + LONGEST_MONTH + 1
+        and not command.lot.valid_until
+        and 1 <= command.day_of_month <= LONGEST_MONTH
+        and abs(command.utc_offset) < CELLS_PER_DAY
+    )
 
 
 def _is_amount_valid(item: Adjustment) -> bool:
@@ -166,10 +236,9 @@ def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerL
 def _credit(
     transaction: Transaction, account: PassAccount, lot: Lot, kind: LineKind, **facts: object
 ) -> Code | None:
-    accounts = transaction.tables.passes.accounts
     if lot.expires_ms <= transaction.context.now_ms:
         return "pass-expired"
-    if account.key not in accounts and len(accounts) >= MAX_PASS_ACCOUNTS:
+    if not transaction.tables.passes.has_room_for(account.key):
         return "too-many-passes"
     if len(account.lots) >= MAX_PASS_LOTS and not account.amount_with(lot.terms):
         return "too-many-passes"
@@ -207,11 +276,22 @@ def _check_holder(tables: Tables, key: AccountKey) -> Code | None:
 
 
 @timer_handler(LOT_DUE)
-def expire(tables: Tables, context: ApplyContext, subject_id: str) -> None:
-    """Record the expiry of an account's expired lots when its timer fires."""
+def expire_and_renew(tables: Tables, context: ApplyContext, subject_id: str) -> None:
+    """Expire an account's lots and renew its plan when its timer fires."""
+    _catch_up(tables, context, tables.passes.account_of_timer(subject_id).key)
+
+
+def _catch_up(tables: Tables, context: ApplyContext, key: AccountKey) -> None:
+    """Store the expiry and renewal that are due. Announce a renewal, even if a booking has caused it, and serve the waitlist."""
     transaction = Transaction(tables, context)
-    transaction.account(tables.passes.account_of_timer(subject_id).key)
+    account = transaction.open(key)
     transaction.commit()
+    plan = account.plan
+    if plan is None or not plan.unannounced:
+        return
+    tables.passes.put_account(replace(account, plan=replace(plan, unannounced=0)))
+    context.record(PassesChanged(*key, "granted", plan.unannounced, account.balance, "", context.now_ms))
+    serve_holders(tables, context, [key.user_id], [key.group_id] if key.group_id else [])
 
 
 @timer_handler(REFUND_DUE)

@@ -27,6 +27,7 @@ from deskraft.statemachine.booking.passes.model import Cause, Paid, Payment
 from deskraft.statemachine.booking.passes.purchases import Needs, Purchase, choose_lots, latest_first
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import Unit, is_per_date
+from deskraft.statemachine.store.tables import Tables
 
 SETTLE_WORK = 20
 PART_WORK = 12  # Work units per due and per `Paid` entry.
@@ -52,6 +53,7 @@ def settle(
     payment = replace(payment, dues=union(payment.dues), approved_dues=union(payment.approved_dues))
     donors: list[Payment] = []
     if reuse:
+        payment = paid_date_costs_no_hours(transaction, payment)
         payment, donors = never_pay_twice(transaction, payment)
     cover = _cover_both_outcomes(transaction, payment)
     purchases = choose_lots(transaction, payment.user_id, cover.unmet)
@@ -66,6 +68,19 @@ def settle(
     return None
 
 
+def paid_date_costs_no_hours(transaction: Transaction, payment: Payment) -> Payment:
+    """Let new desk time share the desk day that has paid for its date. The day is then not refunded while this booking needs it."""
+    if not of_unit(payment.dues, "desk_hour"):
+        return payment
+    shared = tuple(
+        replace(due, unit="day")
+        for due in of_unit(_added_hours(transaction, payment), "desk_hour")
+        if transaction.paid_day((payment.user_id, due.space_id, due.day)) is not None
+    )
+    dues = union(shared, payment.dues) if shared else payment.dues
+    return replace(payment, dues=dues, by_hour=True)
+
+
 def never_pay_twice(transaction: Transaction, payment: Payment) -> tuple[Payment, list[Payment]]:
     """Reuse hours that the user paid for in another booking and no longer holds, as after a no-show. That time stays non-refundable.
 
@@ -78,8 +93,9 @@ def never_pay_twice(transaction: Transaction, payment: Payment) -> tuple[Payment
         transaction.context.work += 2 + len(donor.dues) * (4 + len(added))
         if booking_id == payment.booking_id or not added:
             continue
-        idle = _idle_dues(transaction, donor, added[0].unit)
-        reused = idle and union(intersection(idle, added))
+        unit = added[0].unit  # Desk hours never pay for a room, nor room hours for a desk.
+        idle = idle_dues(transaction.tables, donor, unit)
+        reused = idle and union(intersection(idle, of_unit(added, unit)))
         if reused:
             payment, donor = _take_over(payment, donor, reused)
             donors.append(donor)
@@ -96,9 +112,9 @@ def _added_hours(transaction: Transaction, payment: Payment) -> Dues:
     return difference(hours, stored.dues + stored.approved_dues)
 
 
-def _idle_dues(transaction: Transaction, payment: Payment, unit: Unit) -> Dues:
+def idle_dues(tables: Tables, payment: Payment, unit: Unit) -> Dues:
     """Return the time that a booking has paid for in this unit and no longer holds."""
-    booking = transaction.tables.bookings.by_id[payment.booking_id]
+    booking = tables.bookings.by_id[payment.booking_id]
     dues = of_unit(payment.dues, unit)
     if booking.status == "requested":
         return ()

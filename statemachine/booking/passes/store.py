@@ -23,7 +23,12 @@ from deskraft.statemachine.booking.passes.model import (
 )
 from deskraft.statemachine.booking.passes.units import UNITS, Unit, is_per_date
 from deskraft.statemachine.keys import days_of
-from deskraft.statemachine.limits import LEDGER_LINES_EXAMINED, MAX_LEDGER_LINES, MAX_LEDGER_LINES_PER_HOLDER
+from deskraft.statemachine.limits import (
+    LEDGER_LINES_EXAMINED,
+    MAX_LEDGER_LINES,
+    MAX_LEDGER_LINES_PER_HOLDER,
+    MAX_PASS_ACCOUNTS,
+)
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.store.authors import AuthorIndex
 from deskraft.statemachine.store.timers import LOT_DUE, REFUND_DUE, Timers
@@ -57,12 +62,26 @@ class PassStore:
         self.authors: AuthorIndex[int] = AuthorIndex()  # Line numbers by the user who adjusted the passes.
 
     def put_account(self, account: PassAccount) -> None:
-        """Add or replace an account, and set the timer of its next expiry."""
+        """Add or replace an account, and set the timer of its next expiry or renewal."""
         self.accounts[account.key] = account
-        if account.lots and account.lots[0].expires_ms != NEVER_MS:
-            self._timers.set(_timer_of(account.key), account.lots[0].expires_ms)
-        else:
+        due_ms = account.lots[0].expires_ms if account.lots else NEVER_MS
+        if account.plan is not None:
+            due_ms = min(due_ms, account.plan.due_ms)
+        if due_ms == NEVER_MS:
             self._timers.cancel(_timer_of(account.key))
+        else:
+            self._timers.set(_timer_of(account.key), due_ms)
+
+    def has_room_for(self, key: AccountKey) -> bool:
+        """Return whether this account exists or can be opened."""
+        return key in self.accounts or len(self.accounts) < MAX_PASS_ACCOUNTS
+
+    def resume_plans(self, user_id: str) -> None:
+        """Set the timers of a user's paused plans again. They are due at once."""
+        for unit in UNITS if self.accounts else ():
+            account = self.accounts.get(AccountKey(user_id, "", unit))
+            if account is not None and account.plan is not None:
+                self.put_account(replace(account, plan=replace(account.plan, paused=False)))
 
     def account_of_timer(self, subject_id: str) -> PassAccount:
         """Return the account that an expiry timer's subject id refers to."""

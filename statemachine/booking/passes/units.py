@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, NamedTuple
 
-Unit = Literal["day", "room_hour"]
+Unit = Literal["day", "room_hour", "desk_hour"]
 SeatKind = Literal["desk", "room"]
 
 
@@ -29,12 +29,18 @@ class Traits(NamedTuple):
 UNITS: dict[Unit, Traits] = {
     "day": Traits("desk day", "desk", per_date=True),
     "room_hour": Traits("room hour", "room", per_date=False),
+    "desk_hour": Traits("desk hour", "desk", per_date=False),
 }
 
 
 def is_per_date(unit: Unit) -> bool:
     """Return whether a pass of this unit pays for a whole date, and not for an hour."""
     return UNITS[unit].per_date
+
+
+def desk_unit(*, by_hour: bool) -> Unit:
+    """Return the unit that pays for a desk."""
+    return "desk_hour" if by_hour else "day"
 
 
 def in_units(unit: Unit, amount: int) -> int | float:

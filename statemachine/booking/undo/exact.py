@@ -56,7 +56,7 @@ def undo(
             return violation
     if violation := quotas.check_limits(tables, context, record, want):
         return violation
-    if violation := shortfall_violation(pay_again(tables, context, record)):
+    if violation := shortfall_violation(tables, pay_again(tables, context, record)):
         return violation
     occupied = occupy(tables, tuple(held.place for held in record.places))
     assert occupied, "every place was checked to be free"

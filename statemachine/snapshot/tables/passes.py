@@ -14,7 +14,7 @@ from deskraft.statemachine.store.tables import Tables
     "pass_accounts",
     PassAccount,
     lambda tables, _: listed(tables.passes.accounts.values()),
-    PersonalData("balances", Erasure.DELETED, "passes"),
+    PersonalData("balances and monthly plans", Erasure.DELETED, "passes"),
 )
 def _load_pass_account(tables: Tables, account: PassAccount) -> None:
     key, amounts = account.key, [lot.amount for lot in account.lots]

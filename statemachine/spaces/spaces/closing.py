@@ -55,13 +55,13 @@ def day_start(offsets: Offsets, day: int) -> int:
 def periods_at(offsets: Offsets, cell: int) -> tuple[tuple[int, int], tuple[int, int]]:
     """Return the cell ranges of the local week (from Monday) and the local month that contain `cell`."""
     day = (cell + offset_at(offsets, cell)) // CELLS_PER_DAY
-    monday, first = day - (day + EPOCH_DAY - 1) % DAYS_OF_WEEK, _first_of_month(day)
-    days = monday, monday + DAYS_OF_WEEK, first, _first_of_month(first + 31)
+    monday, first = day - (day + EPOCH_DAY - 1) % DAYS_OF_WEEK, first_of_month(day)
+    days = monday, monday + DAYS_OF_WEEK, first, first_of_month(first + 31)
     edges = [_first_cell(offsets, boundary * CELLS_PER_DAY) for boundary in days]
     return (edges[0], edges[1]), (edges[2], edges[3])
 
 
-def _first_of_month(day: int) -> int:
+def first_of_month(day: int) -> int:
     """Return the first day of the month that contains `day`; both are in days since 1970-01-01.
 
     The Gregorian calendar repeats every 400 years. Years are counted from March, so that leap days come last.

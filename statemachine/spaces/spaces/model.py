@@ -56,7 +56,8 @@ class Policy(Record, frozen=True):
     one_seat_everywhere: bool = False
     notice_minutes: int = 0  # A booking must be made at least this long before its start.
     approval_minutes: int = 0  # How long staff has to approve a booking; 0 if no approval is needed.
-    passes_required: bool = False  # Bookings must be paid with desk days or room hours.
+    passes_required: bool = False  # Bookings must be paid with passes.
+    desks_by_hour: bool = False  # Where passes are required, a desk costs its length instead of a desk day.
 
 
 NO_POLICY = Policy()
@@ -191,7 +192,7 @@ class Limit(Record, frozen=True, tag="limit"):
     `value` is the limit in the unit of its policy field, or 0 if it has no number. `until_ms` is when the refusal expires by
     itself, or 0 for never. `next_cell` is the first start at which this limit would allow the same request, or 0 if there is
     none. `left` is the remaining amount of a limit on time. `groups` are the groups for which the seat is reserved until
-    `until_ms`.
+    `until_ms`. For `no-pass`, `unit` is the unit that is lacking, and `renews_on` the date ordinal of its next renewal, or 0.
     """
 
     value: int
@@ -199,6 +200,8 @@ class Limit(Record, frozen=True, tag="limit"):
     next_cell: int = 0
     left: int | None = None
     groups: tuple[str, ...] = ()
+    unit: str = ""
+    renews_on: int = 0
 
 
 class Seat(Record, frozen=True):

@@ -79,8 +79,19 @@ class Cluster:
     def register(self, login):
         self.ids[login] = self._run(self._node.register(login))
 
+    def drop_session(self, login):
+        self._sessions.pop(login, None)
+
     def request(self, login, method, path, body=None):
         return self._run(self._request(login, method, path, body))
+
+    def race(self, *requests):
+        """Send several requests at once, and return their answers in the same order."""
+
+        async def send_all():
+            return await asyncio.gather(*(self._request(*request) for request in requests))
+
+        return self._run(send_all())
 
     async def _request(self, login, method, path, body):
         headers = {"Authorization": f"Bearer {await self._token(login)}"}

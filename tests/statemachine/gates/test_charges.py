@@ -132,3 +132,9 @@ def test_full_ledger_keeps_its_totals_from_rules_version_5(version: int, amounts
             start = FREE_CELL + day * CELLS_PER_DAY
             world.booked(f"b{day}", "A1", start, grid=world.grid((start, 1)))
         assert [line.amount for line in world.state.passes.ledger.values()] == amounts
+
+
+@pytest.mark.parametrize(("version", "unit"), [(7, ""), (8, "day")])
+def test_refusal_names_the_lacking_unit_from_rules_version_8(version: int, unit: str) -> None:
+    outcome = selling(version).book(user="bob")
+    assert (outcome.code, outcome.result.unit) == ("no-pass", unit)

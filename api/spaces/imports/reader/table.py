@@ -49,7 +49,7 @@ DATE_FIELDS = (
     "left_on",
 )
 _NUMBER_FIELDS = ("x", "y", "turn", "width", "height", "offset_x", "offset_y", "capacity")
-_AMOUNT_FIELDS = ("amount", "desk_days", "room_hours")
+_AMOUNT_FIELDS = ("amount", "desk_days", "room_hours", "desk_hours")
 _NAME_FIELDS = ("seat", "label", "zone", "floor", "login")
 # A spreadsheet error in these fields does not refuse the row: they hold free text, or a bad cell is only warned of.
 _LENIENT_FIELDS = ("note", "description", "reason", "email", "principal_name")

@@ -163,6 +163,7 @@ HEADINGS: Mapping[What, Mapping[str, str]] = {
         "amount": "amount, balance, passes, remaining, left, количество, остаток, anzahl, guthaben",
         "desk_days": "desk_days",
         "room_hours": "room_hours",
+        "desk_hours": "desk_hours, часы за столом, platzstunden",
         "expires_on": "expires_on, expires, expiry, expiry date, истекает, сгорает, срок действия, läuft ab, verfällt",
         "valid_until": "valid_until, действует до, gültig bis",
         "status": _STATUS,
@@ -223,7 +224,9 @@ _VALUES: Mapping[str, Mapping[str, str]] = {
     },
     "pass_unit": {
         "day": "day, days, desk day, desk days, день, дни, дня, дней, днях, tag, tage, tagen",
-        "room_hour": "room_hour, room hours, hour, hours, h, hrs, ч, часа, часах, std, час, часы, часов, часы переговорных, stunde, stunden",
+        "room_hour": "room_hour, room hours, часы переговорных",
+        "desk_hour": "desk_hour, desk hours, часы за столом, часов за столом, platzstunden",
+        "hour": "hour, hours, h, hrs, ч, часа, часах, std, час, часы, часов, stunde, stunden",
     },
     "duration_unit": {
         "hours": "h, hr, hrs, hour, hours, ч, час, часа, часов, часы, часах, std, stunde, stunden",

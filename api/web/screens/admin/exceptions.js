@@ -138,7 +138,7 @@ export function groupLimits(held, groups, general) {
     !held.space.policy.passes_required &&
     !waived.has(id) &&
     !policy.passes_required
-      ? { ...policy, ...paying }
+      ? { ...policy, ...paying, desks_by_hour: general().desks_by_hour }
       : policy;
   const stored = () => new Map(held.space.group_policies.map((each) => [each.group.id, each.policy]));
   const { nodes, read, refresh } = draftList({

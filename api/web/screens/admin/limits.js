@@ -16,6 +16,7 @@ export const LIMITS = {
   one_seat_at_a_time: {},
   approval_minutes: { units: UNITS.longTime, usual: 24 * HOUR },
   passes_required: {},
+  desks_by_hour: {},
   daily_minutes: { units: UNITS.time, usual: 8 * HOUR, rare: true },
   monthly_minutes: { units: UNITS.time, usual: 80 * HOUR, rare: true },
   daily_bookings: { units: UNITS.bookings, usual: 2, rare: true },
@@ -48,10 +49,10 @@ export function limitsText(policy, general) {
  * Turn on "one seat at a time" when passes are turned on, and warn if it is turned off again: one day pass would then
  * cover any number of desks.
  */
-function linkOneSeat(oneSeat, passes) {
+function linkOneSeat(oneSeat, passes, byHour) {
   const warning = el("p", { class: "note warn", role: "status" });
   const update = () => {
-    warning.textContent = passes.read() && !oneSeat.read() ? t("severalSeats") : "";
+    warning.textContent = passes.read() && !byHour.read() && !oneSeat.read() ? t("severalSeats") : "";
     warning.hidden = !warning.textContent;
   };
   const follow = () => {
@@ -60,6 +61,7 @@ function linkOneSeat(oneSeat, passes) {
   };
   oneSeat.node.append(warning);
   oneSeat.input.addEventListener("change", update);
+  byHour.input.addEventListener("change", update);
   passes.input.addEventListener("input", follow);
   update();
 }
@@ -83,13 +85,14 @@ export function limitFields(
     .filter(([name, limit]) => (ofSpace || !("spaceOnly" in limit)) && !without.includes(name))
     .map(([name, limit]) => {
       if ("units" in limit) return numberSetting(name, policy?.[name], limit);
+      if (name === "desks_by_hour") return switchSetting(name, policy?.[name], t("desksByHourHint"));
       return waivable && name === "passes_required"
         ? waiverSetting(policy)
         : switchSetting(name, policy?.[name]);
     });
   const named = (wanted) => all.find(({ name }) => name === wanted);
   const [oneSeat, passes] = [named("one_seat_at_a_time"), named("passes_required")];
-  if (oneSeat && passes) linkOneSeat(oneSeat, passes);
+  if (oneSeat && passes) linkOneSeat(oneSeat, passes, named("desks_by_hour"));
   const rare = all.filter(({ name }) => LIMITS[name].rare);
   return {
     common: all.filter((each) => !rare.includes(each)).map((each) => each.node),

@@ -5,12 +5,12 @@ import { choice, el, fill, setOptions } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { locale, translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { note } from "../../lib/route.js";
 import { dataTable, tableRow } from "../../lib/table.js";
 import { daysAfter, today, zoneHere } from "../../lib/time.js";
 import { button, empty } from "../../lib/ui.js";
-import { amountText } from "../passes/parts.js";
 import { field, frame, href, readSpaces, spaceChoices, t } from "./common.js";
 
 const PATH = "/api/v1/admin/reports/people";

@@ -5,6 +5,7 @@ import { card, linkButton } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { rowActions } from "../../lib/row_actions.js";
@@ -13,8 +14,8 @@ import { today } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { assign, assignmentActions } from "../desk/assignments.js";
 import { termsText, words } from "../mine/assignments.js";
-import { amountText, holderText, lotsText } from "../passes/parts.js";
-import { correct, grant } from "../passes/staff.js";
+import { holderText, lotsText } from "../passes/parts.js";
+import { balanceActions, grant } from "../passes/staff.js";
 import { adminList, adminRow, changeMembers, field, form, href, readGroups, t } from "./common.js";
 
 const items = async (path) => (await api.get(`/api/v1/${path}`)).items;
@@ -113,16 +114,14 @@ export function livePasses() {
 }
 
 async function passesCard(person, redraw) {
-  const holders = [`user_id=${person.id}`, ...person.groups.map(({ id }) => `group_id=${id}`)];
-  const balances = (await Promise.all(holders.map((holder) => items(`admin/passes?${holder}`)))).flat();
+  const balances = await items(`admin/passes?user_id=${person.id}`); // These include the groups' balances.
   const rows = balances.map((balance) => {
     const title = amountText(balance.balance, balance.unit);
-    const act = () => correct(balance).finally(redraw);
     return adminRow(
       {},
       title,
       [balance.group && holderText(balance), lotsText(balance)].filter(Boolean).join(" · "),
-      rowActions(title, [{ name: "correct", text: translate("passes.correct"), act, primary: true }]),
+      rowActions(title, balanceActions(balance, redraw)),
     );
   });
   return listCard(

@@ -8,7 +8,7 @@ import { numberSetting, UNITS } from "./sentences.js";
 
 export const USUAL_CAPACITY = 6;
 // Limits that the room form omits. If a space requires passes, that setting also covers its rooms.
-const FOR_DESKS = ["one_seat_at_a_time", "passes_required"];
+const FOR_DESKS = ["one_seat_at_a_time", "passes_required", "desks_by_hour"];
 
 /**
  * Build the kind and capacity inputs, prefilled with the values that all `seats` share. `changesOf(seat)` returns the

@@ -6,7 +6,16 @@ import { nameOf } from "../../lib/session.js";
 import { toast } from "../../lib/ui.js";
 import { check, field, form, t } from "./common.js";
 
-const COUNTS = ["bookings", "series", "fixed_desks", "day_passes", "room_hours", "groups"];
+const COUNTS = [
+  "bookings",
+  "series",
+  "fixed_desks",
+  "day_passes",
+  "desk_hours",
+  "room_hours",
+  "monthly_plans",
+  "groups",
+];
 
 /** Ask who receives the user's holdings, show a preview, and hand them over. */
 export async function transfer(who) {

@@ -6,6 +6,7 @@ import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
 import { chosenSpaceId, setUsualSpace } from "../../lib/spaces.js";
 import { toast } from "../../lib/ui.js";
+import { balanceLine } from "../passes/balance.js";
 import { Week } from "../week/index.js";
 import { Company } from "./company.js";
 import { Preferences } from "./preferences.js";
@@ -32,6 +33,12 @@ export async function loadWeek(screen, whom = "") {
   week.choices.append(forWhom);
 }
 
+function balanceOf(screen) {
+  const { node, stop } = balanceLine(screen.space);
+  screen.stops.push(stop);
+  return node;
+}
+
 function onWidth(screen, listener) {
   WIDE.addEventListener("change", listener);
   screen.stops.push(() => WIDE.removeEventListener("change", listener));
@@ -41,7 +48,7 @@ function onWidth(screen, listener) {
 export function showWeekAlone(screen, hasDate) {
   const { container, week } = screen;
   if (WIDE.matches || hasDate || !week.isWanted) return false;
-  container.append(week.node);
+  container.append(balanceOf(screen), week.node);
   onWidth(screen, () => go("book", { space: week.spaceId, date: screen.date }));
   return true;
 }
@@ -50,6 +57,7 @@ export function showWeekAlone(screen, hasDate) {
 export function showWeekBeside(screen) {
   const { head, week } = screen;
   screen.node.before(week.node);
+  head.node.before(balanceOf(screen));
   week.openDay = (date) => screen.visit(date);
   onWidth(screen, week.live.soon);
   if (!week.isWanted) return;

@@ -7,7 +7,7 @@ import { translate } from "../../lib/i18n.js";
 import { api, bookingPath, seriesPath, waitlistPath } from "../../lib/requests.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
-import { confirmRefund } from "../passes/refund.js";
+import { confirmExpired, confirmRefund } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopesOf } from "../rooms/scope.js";
 import { checkedInHere, seriesKey } from "./data.js";
@@ -85,6 +85,11 @@ function confirmCancel(booking) {
   });
 }
 
+const datesInScope = (view, booking, scope) =>
+  comingDates(view, booking).filter(
+    (date) => scope === "all" || Date.parse(date.starts_at) >= Date.parse(booking.starts_at),
+  );
+
 export async function cancelBooking(view, booking) {
   const series = seriesOf(view, booking);
   /** @type {any} */
@@ -99,7 +104,8 @@ export async function cancelBooking(view, booking) {
     );
   } else if (!(await confirmCancel(booking))) return;
   if (scope === "one") await cancelOne(view, booking);
-  else if (scope) await cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking));
+  else if (scope && (await confirmExpired(datesInScope(view, booking, scope))))
+    await cancelRest(view, series, scopeBody(series?.earlier ? scope : "rest", booking));
 }
 
 /**

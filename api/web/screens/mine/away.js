@@ -5,6 +5,7 @@ import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { dateOf } from "../../lib/time.js";
 import { form } from "../admin/forms.js";
+import { confirmExpired } from "../passes/refund.js";
 import { reportCancelled } from "./actions.js";
 import { dateRange, releaseAll } from "./assignments.js";
 
@@ -21,7 +22,7 @@ export function needsDaysOff({ assignments, bookings, waiting }) {
  * Open the days off dialog, which also releases the user's fixed desks (`assignments`) on those days. `done` is called
  * on success.
  */
-export function openAway(done, assignments = []) {
+export function openAway(done, assignments = [], bookings = []) {
   const days = dateRange();
   form({
     title: translate("mine.awayTitle"),
@@ -35,6 +36,8 @@ export function openAway(done, assignments = []) {
     danger: true,
     async work() {
       const { first, last } = days.read();
+      const isAway = ({ starts_at: start }) => first <= dateOf(start) && dateOf(start) <= last;
+      if (!(await confirmExpired(bookings.filter(isAway)))) return;
       const answer = await api.post("/api/v1/bookings/cancel-days", { first, last });
       await releaseAll(assignments, first, last);
       reportCancelled(answer);

@@ -3,11 +3,11 @@
 import { clusterNow } from "../../lib/clock.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { translate } from "../../lib/i18n.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { policyOf } from "../../lib/policies.js";
 import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, later, timeName } from "../../lib/time.js";
-import { amountText } from "../passes/parts.js";
 
 const hasPassed = (instant) => Date.parse(instant) < clusterNow();
 

@@ -3,13 +3,13 @@
 import { el } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
-import { policyOf } from "../../lib/policies.js";
+import { amountText, isPerDate, renewalText } from "../../lib/pass_amounts.js";
+import { deskPolicy, policyOf } from "../../lib/policies.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
 import { spaceOf, spaces } from "../../lib/spaces.js";
 import { contactText } from "../../lib/ui.js";
-import { amountText } from "./parts.js";
 
 // Refetches the newest cost line, which is the only one in view.
 let refreshCost = () => {};
@@ -23,13 +23,17 @@ export const requiresPasses = (space) =>
     ...space.group_policies.map((each) => each.policy),
   ].some((each) => each?.passes_required);
 
-function costText({ unit, amount, balance, affordable }, repeats) {
+export const hasMonthlyLimit = (space) =>
+  Boolean(deskPolicy(space, user()).monthly_minutes || space.room_policy?.monthly_minutes);
+
+function costText({ unit, amount, balance, affordable, expired, renews_on: renewsOn }, repeats) {
   if (!unit) return translate("passes.cost.free");
   const values = { amount: amountText(amount, unit), balance: amountText(balance, unit) };
-  if (!affordable) return translate("passes.cost.short", values);
+  if (!affordable) return translate("passes.cost.short", values) + renewalText(renewsOn);
+  if (expired) return translate("passes.refund.expired", { amount: amountText(expired, unit) });
   if (amount < 0) return translate("passes.cost.refund", values);
-  if (repeats && (amount || unit === "day"))
-    return translate(unit === "day" ? "passes.cost.eachDay" : "passes.cost.each", values);
+  if (repeats && (amount || isPerDate(unit)))
+    return translate(isPerDate(unit) ? "passes.cost.eachDay" : "passes.cost.each", values);
   return translate(amount ? "passes.cost.paid" : "passes.cost.covered", values);
 }
 

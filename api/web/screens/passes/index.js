@@ -5,26 +5,35 @@ import { el, fill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
+import { isPerDate } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { currentSpace, spaces } from "../../lib/spaces.js";
 import { contactText, empty } from "../../lib/ui.js";
+import { limitTexts } from "./balance.js";
 import { balanceRow, balanceTable, ledgerSection } from "./parts.js";
 
 const PATH = "/api/v1/me/passes";
+
+function howText(balances) {
+  const how = translate(balances.some(({ unit }) => isPerDate(unit)) ? "passes.how" : "passes.howHours");
+  return balances.some(({ plan }) => plan) ? `${how} ${translate("passes.howPlan")}` : how;
+}
 
 function show(container) {
   const body = el("div", { class: "passes", tabindex: -1 });
   container.append(pageHead(translate("passes.mine")), body);
   const draw = ([mine, space]) => {
     const book = linkButton(translate("book.title"), hash("book"), "main");
+    const limits = limitTexts(mine).map((text) => el("p", { text }));
     fill(
       body,
+      limits,
       mine.balances.length
         ? balanceTable(mine.balances.map((balance) => balanceRow(balance, false)))
-        : empty(translate("passes.none"), book),
+        : !limits.length && empty(translate("passes.none"), book),
       space?.contact && el("p", { text: contactText(space) }),
-      el("p", { class: "quiet", text: translate("passes.how") }),
+      mine.balances.length > 0 && el("p", { class: "quiet", text: howText(mine.balances) }),
       mine.ledger.length > 0 && ledgerSection(PATH, mine, "ledger", false),
     );
   };

@@ -2,18 +2,15 @@
 
 import { el } from "../../lib/dom.js";
 import { knows, translate } from "../../lib/i18n.js";
+import { amountText, renewalDay } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf, spaceName } from "../../lib/spaces.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { dayName, durationName, localMoment } from "../../lib/time.js";
+import { dayName, localMoment } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 
-/** Format an amount of passes, such as "3 desk days" or "1 h 30 min of room time". */
-export const amountText = (amount, unit) =>
-  unit === "day"
-    ? translate("passes.days", { count: Math.abs(amount) })
-    : translate("passes.roomTime", { time: durationName(Math.round(Math.abs(amount) * 60)) });
+const MAX_NAMED = 5; // Holders that one warning names.
 
 export const holderText = ({ user, group }) =>
   group ? translate("passes.ofGroup", { name: group.name }) : user ? nameOf(user) : "";
@@ -30,11 +27,19 @@ const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
     .filter(Boolean)
     .join(", ");
 
-export function lotsText({ lots, unit }) {
+function planText(plan, unit) {
+  const values = { amount: amountText(plan.amount, unit), date: renewalDay(plan.renews_on) };
+  return translate(plan.paused ? "passes.planPaused" : "passes.planRenews", values);
+}
+
+/** Format the terms of each part of a balance, and its monthly plan. */
+export function lotsText({ lots, unit, plan }) {
   const terms = (lot) => termsText(lot) || translate("passes.noExpiry");
-  return lots
-    .map((lot) => (lots.length > 1 ? `${amountText(lot.amount, unit)}: ${terms(lot)}` : terms(lot)))
-    .join(" · ");
+  const texts = lots.map((lot) =>
+    lots.length > 1 ? `${amountText(lot.amount, unit)}: ${terms(lot)}` : terms(lot),
+  );
+  if (plan) texts.push(planText(plan, unit));
+  return texts.join(" · ");
 }
 
 /**
@@ -76,12 +81,14 @@ function lineRow(line, named) {
     named && line.user && nameOf(line.user),
     line.group && holderText(line),
     line.by && translate("passes.by", { name: nameOf(line.by) }),
+    line.monthly_amount &&
+      translate("passes.perMonth", { amount: amountText(line.monthly_amount, line.unit) }),
     line.kind === "granted" && termsText(line),
   ];
   return tableRow(
     [
       lineTitle(line),
-      `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}`,
+      line.amount ? `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}` : "",
       translate("passes.left", { amount: amountText(line.balance, line.unit) }),
       [localMoment(line.at), ...details].filter(Boolean).join(" · "),
     ],
@@ -139,8 +146,16 @@ export function exemptNote(warnings = [], spaceName = "") {
   return names ? el("p", { class: "warn", data: { exempt: "" }, text }) : null;
 }
 
-/** Show a toast if the response to a change warns that some users can book without passes. */
+/** Show a toast if the response to a change warns that some users can book without passes, or cannot spend theirs. */
 export function showWarnings(response) {
   const names = exemptNames(response.warnings ?? []);
   if (names) toast(translate("passes.exempt", { names }));
+  const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");
+  for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
+    const more = warnings.length > MAX_NAMED ? "…" : "";
+    const holders = warnings.slice(0, MAX_NAMED).map(holderText).join(", ") + more;
+    toast(translate("passes.unusable", { unit: translate(`passes.unit.${unit}`), names: holders }), {
+      kind: "bad",
+    });
+  }
 }

@@ -1,26 +1,27 @@
 // Previews of the passes that are refunded for cancelling a booking or leaving early.
 
+import { clusterNow } from "../../lib/clock.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { translate } from "../../lib/i18n.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { placeName } from "../mine/labels.js";
 import { requiresPasses } from "./cost.js";
-import { amountText } from "./parts.js";
 
 /** Fetch a booking's refund preview. Return null if the booking cost no passes or the request fails. */
 async function previewOf(booking) {
   const space = spaceOf(booking.space_id);
-  if (!space || !requiresPasses(space)) return null;
+  if (!booking.paid && !(space && requiresPasses(space))) return null;
   const preview = await api.get(bookingPath(booking.id, "refund")).catch(() => null);
   return preview?.unit ? preview : null;
 }
 
-const refundText = (amount, { paid, unit }) =>
+const refundText = (amount, { paid, unit, expired }) =>
   translate(amount >= paid ? "passes.refund.all" : amount ? "passes.refund.part" : "passes.refund.none", {
     amount: amountText(amount, unit),
     paid: amountText(paid, unit),
-  });
+  }) + (expired ? ` ${translate("passes.refund.expired", { amount: amountText(expired, unit) })}` : "");
 
 /** Return a sentence that states the refund for leaving early, or "" if no passes are involved. */
 export async function leavingRefund(booking) {
@@ -44,4 +45,18 @@ export async function confirmRefund(booking) {
     refuse: translate("passes.refund.keep"),
   };
   return (await confirmDialog(`${placeName(booking)}. ${text}`, options)) ? text : null;
+}
+
+/** Ask before cancelling several bookings, if expired passes have paid for any of them. Resolve with true to go on. */
+export async function confirmExpired(bookings) {
+  const expired = bookings.filter(
+    ({ paid, organiser }) => !organiser && Date.parse(paid?.expires_at) <= clusterNow(),
+  );
+  if (!expired.length) return true;
+  const options = {
+    danger: true,
+    confirm: translate("passes.refund.anyway"),
+    refuse: translate("mine.keep"),
+  };
+  return await confirmDialog(translate("passes.refund.expiredSome", { number: expired.length }), options);
 }

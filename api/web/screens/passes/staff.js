@@ -1,41 +1,34 @@
 // The staff screen for passes: all balances, the ledger, grants, corrections and exports.
 
-import { linkButton, load, pageHead, ValidationError } from "../../lib/components.js";
+import { linkButton, pageHead } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
-import { dateInput } from "../../lib/pickers.js";
+import { LiveData } from "../../lib/live.js";
+import { amountText, deskUnit } from "../../lib/pass_amounts.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
-import { rowActions } from "../../lib/row_actions.js";
+import { keepingFocus, rowActions } from "../../lib/row_actions.js";
 import { isAdmin } from "../../lib/session.js";
-import { spaces } from "../../lib/spaces.js";
+import { currentSpace, spaces } from "../../lib/spaces.js";
 import { button, empty, toast } from "../../lib/ui.js";
 import { field, form, textInput } from "../admin/forms.js";
 import { personPicker } from "../desk/person_picker.js";
 import { requiresPasses } from "./cost.js";
+import { amountInput, amountOf, grantFields } from "./grant_fields.js";
 import {
-  amountText,
   balanceRow,
   balanceTable,
   exemptNote,
   holderText,
   ledgerSection,
   pagedSection,
+  showWarnings,
 } from "./parts.js";
 
 const ALL = "/api/v1/admin/passes";
 
-const amountInput = () =>
-  el("input", { type: "number", name: "amount", required: true, min: 0, max: 100_000, step: "any" });
-const reasonInput = (required) => textInput("reason", { required });
-
-function amountOf(input, unit) {
-  const amount = input.valueAsNumber;
-  if (!(amount > 0 && Number.isInteger(unit === "day" ? amount : amount * 4)))
-    throw new ValidationError(translate("passes.amountWrong"));
-  return amount;
-}
+const holderOf = ({ user, group }) => (group ? { group_id: group.id } : { user_id: user.id });
 
 /**
  * Return the groups offered as recipients of passes: all groups for an administrator, and for staff those that appear
@@ -46,7 +39,7 @@ async function knownGroups(balances) {
   return [...new Map(balances.filter((each) => each.group).map(({ group }) => [group.id, group])).values()];
 }
 
-/** Open the dialog that grants passes, to `member` if one is given. Resolve with the new ledger entry. */
+/** Open the dialog that grants passes, to `member` if one is given. */
 export async function grant(balances, member = /** @type {any} */ (null)) {
   const groups = member ? [] : await knownGroups(balances);
   const holders = groups.map((group) => [group.id, holderText({ user: null, group })]);
@@ -56,42 +49,55 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
   holder.addEventListener("change", () => {
     person.hidden = person.disabled = Boolean(holder.value);
   });
-  const unit = choice(
-    ["day", "room_hour"].map((each) => [each, translate(`passes.unit.${each}`)]),
-    "day",
-    { name: "unit" },
-  );
-  const [amount, reason, validUntil] = [
-    amountInput(),
-    reasonInput(false),
-    dateInput({ name: "valid_until" }),
-  ];
-  return form({
+  const space = await currentSpace();
+  const fields = grantFields({ unit: deskUnit(space?.policy) });
+  const line = await form({
     title: translate("passes.grant"),
-    content: [
-      groups.length > 0 && field(translate("passes.for"), holder),
-      !member && person,
-      el(
-        "div",
-        { class: "passes-fields" },
-        field(translate("passes.amount"), amount),
-        field(translate("passes.what"), unit),
-      ),
-      field(translate("passes.expires"), validUntil, translate("passes.expiresHint")),
-      field(translate("passes.note"), reason, translate("passes.reasonHint")),
-    ],
+    content: [groups.length > 0 && field(translate("passes.for"), holder), !member && person, fields.nodes],
     work: async () => {
       const whose = holder.value
         ? { group_id: holder.value }
         : { user_id: member?.id ?? (await picker.read()).id };
-      const terms = { unit: unit.value, amount: amountOf(amount, unit.value), reason: reason.value };
-      return await api.post(ALL, { ...whose, ...terms, valid_until: validUntil.value || undefined });
+      return await api.post(ALL, { ...whose, ...fields.read() });
     },
   });
+  report(line);
 }
 
-export function correct(balance) {
-  const { unit, group } = balance;
+/** Say what a change has done. `line` is its ledger entry, or nothing if the dialog was dismissed. */
+function report(line) {
+  if (!line) return;
+  const isNewAmount = line.kind === "plan-changed";
+  const amount = amountText(isNewAmount ? line.monthly_amount : line.balance, line.unit);
+  toast(translate(isNewAmount ? "passes.planChanged" : "passes.done", { name: holderText(line), amount }));
+  showWarnings(line);
+}
+
+const stopPlan = (balance) =>
+  form({
+    title: `${translate("passes.stopPlan")}: ${holderText(balance)}`,
+    send: translate("passes.stopPlan"),
+    danger: true,
+    content: el("p", { text: translate("passes.stopPlanHint") }),
+    work: () => api.post(`${ALL}/stop-plan`, { ...holderOf(balance), unit: balance.unit }),
+  });
+
+/** Return the row actions for a balance. `redraw` is called after each. */
+export function balanceActions(balance, redraw) {
+  const opening = (dialog) => () => dialog(balance).then(report).finally(redraw);
+  const correction = {
+    name: "correct",
+    text: translate("passes.correct"),
+    kind: "quiet",
+    primary: true,
+    act: opening(correct),
+  };
+  const stop = { name: "stop-plan", text: translate("passes.stopPlan"), act: opening(stopPlan) };
+  return balance.plan ? [correction, stop] : [correction];
+}
+
+function correct(balance) {
+  const { unit } = balance;
   const sign = choice(
     [
       ["-1", translate("passes.take")],
@@ -100,7 +106,7 @@ export function correct(balance) {
     "-1",
     { name: "sign" },
   );
-  const [amount, reason] = [amountInput(), reasonInput(true)];
+  const [amount, reason] = [amountInput(), textInput("reason", { required: true })];
   return form({
     title: translate("passes.correctOf", { name: holderText(balance) }),
     send: translate("passes.correct"),
@@ -115,9 +121,8 @@ export function correct(balance) {
       field(translate("admin.reason"), reason, translate("passes.reasonHint")),
     ],
     work: async () => {
-      const whose = group ? { group_id: group.id } : { user_id: balance.user.id };
       const body = {
-        ...whose,
+        ...holderOf(balance),
         unit,
         amount: Number(sign.value) * amountOf(amount, unit),
         reason: reason.value,
@@ -134,19 +139,25 @@ async function exemptNotes(all) {
   return Promise.all(paying.map(note));
 }
 
+/** Read pages of balances until there are `count` of them, so that a refresh keeps the rows on the screen. */
+async function readBalances(path, count) {
+  let { items, next } = await api.get(path);
+  while (next && items.length < count) {
+    const page = await api.get(`${path}&cursor=${next}`);
+    items = [...items, ...page.items];
+    ({ next } = page);
+  }
+  return { items, next };
+}
+
 function show(container, { user_id: userId }) {
   const body = el("div", { class: "passes", tabindex: -1 });
   /** @type {Record<string, string>} */
   let filter = userId ? { user_id: userId } : {};
   let balances = [];
-  const changed = async (line) => {
-    if (!line) return;
-    toast(translate("passes.done", { name: holderText(line), amount: amountText(line.balance, line.unit) }));
-    await draw();
-  };
   const only = (chosen) => {
     filter = chosen;
-    return draw();
+    return live.load();
   };
   const find = async () => {
     const picker = personPicker({ guests: false });
@@ -157,71 +168,76 @@ function show(container, { user_id: userId }) {
     });
     if (found) await only({ user_id: found.id });
   };
-  const row = (balance) => {
-    const act = async () => changed(await correct(balance));
-    const action = { name: "correct", text: translate("passes.correct"), kind: "quiet", primary: true, act };
-    return balanceRow(balance, true, rowActions(holderText(balance), [action]));
+  const row = (balance) =>
+    balanceRow(balance, true, rowActions(holderText(balance), balanceActions(balance, live.load)));
+  const rowsOf = ({ items }) => {
+    balances.push(...items);
+    return items.map(row);
   };
-  const rowsOf = ({ items }) => items.map(row);
-  const draw = () =>
-    load(body, async () => {
-      const paths = [ALL, `${ALL}/ledger`].map((path) => `${path}?${new URLSearchParams(filter)}`);
-      const [[held, ledger], exempt] = await Promise.all([
-        Promise.all(paths.map((path) => api.get(path))),
-        spaces().then(exemptNotes),
-      ]);
-      balances = held.items;
-      const setUp = isAdmin() && linkButton(translate("passes.setUp"), hash("admin/spaces"));
-      fill(
-        body,
-        filter.user_id &&
-          el(
-            "div",
-            { class: "row" },
-            button(translate("passes.everybody"), () => only({})),
+  let exempt;
+  const read = async () => {
+    exempt ??= await spaces().then(exemptNotes);
+    const paths = [ALL, `${ALL}/ledger`].map((path) => `${path}?${new URLSearchParams(filter)}`);
+    const [held, ledger] = await Promise.all([readBalances(paths[0], balances.length), api.get(paths[1])]);
+    return { paths, held, ledger };
+  };
+  let drawn = "";
+  const draw = ({ paths, held, ledger }) => {
+    // Most bookings change no balance, and must not close an open menu or the ledger's further pages.
+    const content = JSON.stringify([paths, ledger, held]);
+    if (content === drawn) return;
+    drawn = content;
+    balances = [];
+    const setUp = isAdmin() && linkButton(translate("passes.setUp"), hash("admin/spaces"));
+    fill(
+      body,
+      filter.user_id &&
+        el(
+          "div",
+          { class: "row" },
+          button(translate("passes.everybody"), () => only({})),
+        ),
+      !filter.user_id && exempt,
+      held.items.length
+        ? pagedSection(
+            translate("passes.balances"),
+            balanceTable(rowsOf(held), { named: true, actions: true }),
+            paths[0],
+            held.next,
+            rowsOf,
+          )
+        : empty(
+            translate(filter.user_id ? "passes.noneOfPerson" : "passes.noneYet"),
+            (!filter.user_id && setUp) || null,
           ),
-        !filter.user_id && exempt,
-        balances.length
-          ? pagedSection(
-              translate("passes.balances"),
-              balanceTable(rowsOf(held), { named: true, actions: true }),
-              paths[0],
-              held.next,
-              rowsOf,
-            )
-          : empty(
-              translate(filter.user_id ? "passes.noneOfPerson" : "passes.noneYet"),
-              (!filter.user_id && setUp) || null,
-            ),
-        ledger.items.length > 0 && [
-          ledgerSection(paths[1], ledger, "items", true),
-          el(
-            "div",
-            { class: "row" },
-            button(translate("passes.saveLedger"), () =>
-              saveExport(`${ALL}/ledger`, filter, "passes-ledger", "xlsx"),
-            ),
-            button(
-              translate("passes.saveLedgerCsv"),
-              () => saveExport(`${ALL}/ledger`, filter, "passes-ledger", "csv"),
-              "quiet",
-            ),
-            button(
-              translate("passes.saveBalances"),
-              () => saveExport(ALL, filter, "passes", "xlsx"),
-              "quiet",
-            ),
+      ledger.items.length > 0 && [
+        ledgerSection(paths[1], ledger, "items", true),
+        el(
+          "div",
+          { class: "row" },
+          button(translate("passes.saveLedger"), () =>
+            saveExport(`${ALL}/ledger`, filter, "passes-ledger", "xlsx"),
           ),
-        ],
-      );
-    });
+          button(
+            translate("passes.saveLedgerCsv"),
+            () => saveExport(`${ALL}/ledger`, filter, "passes-ledger", "csv"),
+            "quiet",
+          ),
+          button(translate("passes.saveBalances"), () => saveExport(ALL, filter, "passes", "xlsx"), "quiet"),
+        ),
+      ],
+    );
+  };
+  const live = new LiveData(body, { read, draw: (data) => keepingFocus(body, () => draw(data)) });
   const actions = [
-    button(translate("passes.grant"), async () => changed(await grant(balances)), "main"),
+    button(translate("passes.grant"), () => grant(balances).finally(live.load), "main"),
     button(translate("passes.find"), find, "quiet"),
     isAdmin() && linkButton(translate("admin.import"), hash("admin/import", { what: "passes" }), "quiet"),
   ];
   container.append(pageHead(translate("passes.title"), actions), body);
-  draw();
+  live.follow(["deskraft.passes", "deskraft.booking"]);
+  live.load();
+  return live.stop;
 }
 
 export default { path: "desk/passes", title: "passes.title", needs: "staff", hidden: true, show };

@@ -4,6 +4,7 @@ import { rowButton } from "../../lib/components.js";
 import { dayInWords, weekdayOf } from "../../lib/date_picker.js";
 import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { amountText } from "../../lib/pass_amounts.js";
 import { hash } from "../../lib/route.js";
 import { nameOf } from "../../lib/session.js";
 import { labelOf, spaceName } from "../../lib/spaces.js";
@@ -15,7 +16,6 @@ import { bookingActions } from "../mine/booking_actions.js";
 import { titleOf } from "../mine/rows.js";
 import { deadlineText, mayCancel, termsOf } from "../mine/terms.js";
 import { waitlistCostText } from "../passes/cost.js";
-import { amountText } from "../passes/parts.js";
 import { roomOf } from "../rooms/attendees.js";
 
 const MAX_FACES = 3; // More than one face beyond these is shown as a number.

@@ -7,6 +7,7 @@ import { weekdayOf } from "../../lib/date_picker.js";
 import { confirmDialog } from "../../lib/dialog.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
+import { isPerDate } from "../../lib/pass_amounts.js";
 import { policyOf } from "../../lib/policies.js";
 import { api } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
@@ -77,8 +78,15 @@ function bookingsLeft(space, days, desks) {
   const held = days.flatMap((day) => day.bookings).length;
   const limit = policyOf(space, user())?.live_bookings ?? Infinity;
   const cost = days.find((day) => day.offer?.cost)?.offer.cost;
-  const passes = cost && desks.some((desk) => desk.paid) ? cost.balance : Infinity;
+  const passes =
+    cost && desks.some((desk) => desk.paid) ? cost.balance / averagePrice(desks, cost.unit) : Infinity;
   return Math.max(0, Math.min(limit - held, passes));
+}
+
+function averagePrice(desks, unit) {
+  if (isPerDate(unit)) return 1;
+  const totalMs = desks.reduce((sum, desk) => sum + Date.parse(desk.ends_at) - Date.parse(desk.starts_at), 0);
+  return totalMs / 3_600_000 / desks.length;
 }
 
 /** Group the desks into series, in which each weekday begins exactly a week after its booking. */
@@ -107,7 +115,8 @@ const planText = ({ model, dates }) =>
 function warningsOf(desks) {
   const isFinal = (desk) => desk.cancel_by && Date.parse(desk.cancel_by) + 7 * DAY_MS < clusterNow();
   const warnings = [];
-  if (desks.some((desk) => desk.paid)) warnings.push(translate("week.passEachDay"));
+  const paid = desks.find((desk) => desk.paid)?.paid;
+  if (paid) warnings.push(translate(isPerDate(paid.unit) ? "week.passEachDay" : "week.hoursEachDay"));
   if (desks.some(isFinal)) warnings.push(translate("week.firstFinal"));
   return warnings;
 }

@@ -20,6 +20,8 @@ def _describe(holdings: HoldingsView) -> str:
         "fixed desks": holdings.fixed_desks,
         "day passes": holdings.day_passes,
         "room hours": holdings.room_hours,
+        "desk hours": holdings.desk_hours,
+        "monthly plans": holdings.monthly_plans,
         "groups": len(holdings.groups),
     }
     return ", ".join(f"{name}: {count:g}" for name, count in counts.items() if count) or "nothing"

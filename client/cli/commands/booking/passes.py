@@ -1,4 +1,4 @@
-"""The `deskraft passes …` commands for prepaid desk days and room hours. `deskraft import passes` is defined with the other imports."""
+"""The `deskraft passes …` commands for prepaid days and hours. `deskraft import passes` is defined with the other imports."""
 
 from __future__ import annotations
 
@@ -13,15 +13,16 @@ import click
 
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking.bookings import user_id_of
+from deskraft.client.cli.commands.spaces.policy_options import format_warnings
 from deskraft.client.private_files import write_private
-from deskraft.wire.passes import BalanceView, CostView, LedgerLineView, LotView
+from deskraft.wire.passes import BalanceView, CostView, LedgerLineView, LotView, MonthlyLimitView
 
 if TYPE_CHECKING:
     from rich.table import Table
 
     from deskraft.client._async_client import Client
 
-_UNITS = {"day": "desk day", "room_hour": "room hour"}
+_UNITS = {"day": "desk day", "room_hour": "room hour", "desk_hour": "desk hour"}
 _PAGE = 200
 _user = click.option("--user", "login", metavar="LOGIN", type=completion.USER, help="A person's passes.")
 _group = click.option("--group", "group_id", type=completion.GROUP, help="A group's passes.")
@@ -30,7 +31,7 @@ _group = click.option("--group", "group_id", type=completion.GROUP, help="A grou
 @click.group()
 @context.everywhere
 def passes() -> None:
-    """See, grant and correct desk days and room hours.
+    """See, grant and correct desk days, desk hours and room hours.
 
     These passes are credits that bookings spend in spaces and zones that require them.
 
@@ -38,6 +39,7 @@ def passes() -> None:
     Examples:
       deskraft passes show
       deskraft passes grant 10 --user ann --valid-until "$(date -I -d '3 months')"
+      deskraft passes grant 40 --user ann --unit desk_hour --repeat monthly
       deskraft passes ledger --output ledger.xlsx
     """
 
@@ -52,14 +54,11 @@ def show() -> None:
       deskraft passes show
     """
     own_passes = context.run(lambda client: client.passes.mine(), hints.advise)
-    context.show(
-        own_passes,
-        *(
-            [_balances(own_passes.balances), _ledger(own_passes.ledger)]
-            if own_passes.balances
-            else ["You have no passes."]
-        ),
-    )
+    limits = [_limit_text(limit) for limit in own_passes.monthly_limits]
+    if own_passes.balances:
+        context.show(own_passes, *limits, _balances(own_passes.balances), _ledger(own_passes.ledger))
+    else:
+        context.show(own_passes, *(limits or ["You have no passes."]))
 
 
 @passes.command()
@@ -89,6 +88,8 @@ def cost(space_id: str, seat: str, date: str, time: str, slots: int) -> None:
     text = "It needs no pass."
     if price.unit is not None:
         text = f"It costs {_amount(price.amount, price.unit)}. You have {price.balance:g}."
+    if price.renews_on:
+        text += f" Your plan renews on {price.renews_on}."
     context.show(price, text)
 
 
@@ -109,6 +110,8 @@ def refund(booking_id: str) -> None:
         for action, amount in (("Cancelling", preview.if_cancelled), ("Ending", preview.if_ended)):
             if amount is not None:
                 lines.append(f"{action} it now refunds {_amount(amount, preview.unit)}.")
+        if preview.expired:
+            lines.append(f"Expired since, and so not refunded: {_amount(preview.expired, preview.unit)}.")
     context.show(preview, *lines, hint="It is too late to cancel it." if preview.if_cancelled is None else "")
 
 
@@ -116,7 +119,7 @@ def _adjustment(name: str, explanation: str) -> None:
     @click.argument("amount", type=float)
     @_user
     @_group
-    @click.option("--unit", type=click.Choice(list(_UNITS)), default="day", help="Desk days, or room hours.")
+    @click.option("--unit", type=click.Choice(list(_UNITS)), default="day", help="What the passes pay for.")
     @click.option(
         "--expires",
         type=click.DateTime(["%Y-%m-%d"]),
@@ -143,6 +146,7 @@ def _adjustment(name: str, explanation: str) -> None:
         expires: datetime | None,
         valid_until: datetime | None,
         reason: str | None,
+        **grant_options: Any,
     ) -> None:
         if (login is None) == (group_id is None):
             raise click.UsageError("give --user or --group")
@@ -157,10 +161,15 @@ def _adjustment(name: str, explanation: str) -> None:
                 valid_until=valid_until.date() if valid_until else "",
                 reason=reason or "",
                 **holder,
+                **grant_options,
             )
 
         line = context.run(work, hints.advise)
-        context.show(line, f"{login or group_id} now has {_amount(line.balance, unit)} ({line.amount:+g}).")
+        context.show(line, _change_text(login or group_id, line), hint=format_warnings(line.warnings))
+
+    if name == "grant":
+        repeat_help = "Grant them again each month. What is unused expires at the renewal."
+        click.option("--repeat", type=click.Choice(["monthly"]), help=repeat_help)(adjust)
 
     adjust.__doc__ = explanation
     # Ignore unknown options so that a negative amount such as -1 parses as an argument.
@@ -175,6 +184,40 @@ _adjustment(
     "correct",
     'Add to a balance or take from it, as staff.\n\n\b\nExample:\n  deskraft passes correct -1 --user ann --reason "came on Monday"',
 )
+
+
+@passes.command("stop-plan")
+@_user
+@_group
+@click.option("--unit", type=click.Choice(list(_UNITS)), required=True, help="The unit of the plan.")
+@context.writing
+def stop_plan(login: str | None, group_id: str | None, unit: Any) -> None:
+    """Stop a monthly plan, as staff. The current month's passes stay.
+
+    \b
+    Example:
+      deskraft passes stop-plan --user ann --unit desk_hour
+    """
+    if (login is None) == (group_id is None):
+        raise click.UsageError("give --user or --group")
+
+    async def work(client: Client) -> LedgerLineView:
+        return await client.passes.stop_plan(unit, **await _holder(client, login, group_id))
+
+    line = context.run(work, hints.advise)
+    context.show(line, _change_text(login or group_id, line))
+
+
+def _change_text(holder: str | None, line: LedgerLineView) -> str:
+    balance = _amount(line.balance, line.unit)
+    if line.kind == "plan-stopped":
+        return f"The plan is stopped. {holder} keeps {balance}."
+    if line.kind == "plan-changed":
+        return (
+            f"{holder} still has {balance}, and gets {line.monthly_amount:g} a month from the next renewal."
+        )
+    text = f"{holder} now has {balance} ({line.amount:+g})."
+    return f"{text} The plan renews each month." if line.monthly_amount else text
 
 
 def _listing(name: str, what: Any, explanation: str) -> None:
@@ -232,10 +275,24 @@ def _ending(lot: LotView) -> str:
     return f"{lot.amount:g}{expiry}{validity}"
 
 
+def _plan_text(balance: BalanceView) -> str:
+    plan = balance.plan
+    if plan is None:
+        return ""
+    when = "paused while blocked" if plan.paused else f"renews on {plan.renews_on}"
+    return f"plan of {plan.amount:g} {when}"
+
+
+def _limit_text(limit: MonthlyLimitView) -> str:
+    hours = f"{limit.left_minutes / 60:g} of {limit.limit_minutes / 60:g} {limit.seat_kind} hours"
+    return f"{limit.space_id}: {hours} are left this month. The limit renews on {limit.renews_on}."
+
+
 def _balances(balances: Iterable[BalanceView]) -> Table:
     table = render.table("Holder", "Balance", "Expires")
     for balance in balances:
         expiring = ", ".join(_ending(lot) for lot in balance.lots if lot.expires_on or lot.valid_until)
+        expiring = "; ".join(filter(None, (expiring, _plan_text(balance))))
         table.add_row(_whose(balance), _amount(balance.balance, balance.unit), expiring)
     return table
 

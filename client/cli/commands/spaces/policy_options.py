@@ -41,8 +41,13 @@ def limit_options(command: Command) -> Command:
     for name, explanation in reversed(_NUMBERS.items()):
         command = click.option(f"--{name}", type=click.IntRange(0), help=explanation)(command)
     command = click.option(
-        "--passes-required/--no-passes", default=None, help="Bookings spend desk days or room hours."
+        "--desks-by-hour/--desks-by-day",
+        default=None,
+        help="Where passes are required, a desk costs desk hours, or a desk day.",
     )(command)
+    command = click.option("--passes-required/--no-passes", default=None, help="Bookings spend passes.")(
+        command
+    )
     return click.option(
         "--one-seat-at-a-time/--many-seats-at-a-time",
         default=None,

@@ -18,10 +18,14 @@ from deskraft.statemachine.booking.passes.model import (
     Due,
     LedgerLine,
     Lot,
+    MonthlyPlan,
     Paid,
     PassAccount,
     Payment,
+    StartPlan,
+    StopPlan,
 )
+from deskraft.statemachine.booking.passes.units import UNITS, desk_unit
 from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.protocol import Command
@@ -39,14 +43,14 @@ from scripts.tools.benchmarks.worst.office import (
     cell,
     date_of,
 )
-from scripts.tools.benchmarks.worst.registry import command, read, timer
+from scripts.tools.benchmarks.worst.registry import command, dry_run, read, timer
 
 TEAM = AccountKey("", "g0", "day")
 
 
-def _give(office: Office, key: AccountKey, expires_ms: int) -> None:
-    lots = tuple(Lot(1, day + 1, expires_ms + day) for day in range(limits.MAX_PASS_LOTS))
-    office.state.passes.put_account(PassAccount(key, 1, granted=len(lots), lots=lots))
+def _give(office: Office, key: AccountKey, expires_ms: int, amount: int = 1) -> None:
+    lots = tuple(Lot(amount, day + 1, expires_ms + day) for day in range(limits.MAX_PASS_LOTS))
+    office.state.passes.put_account(PassAccount(key, 1, granted=amount * len(lots), lots=lots))
 
 
 def fill(office: Office) -> None:
@@ -77,12 +81,41 @@ def pay_for_a_week(office: Office, booking_id: str) -> None:
     office.state.passes.put_payment(Payment(booking_id, MEMBER, dues, (), paid))
 
 
-@command(AdjustPasses, "for a large group whose members wait")
-def _grant_to_group(office: Office) -> Command:
+def _put_waiting_members_in_team(office: Office) -> None:
     context = ApplyContext(office.state.index, office.now_ms)
     for user_id in list(office.state.waitlist.by_user)[: limits.MAX_GROUP_MEMBERS]:
         put_groups(office.state, context, user_id, (TEAM.group_id,))
+
+
+def _give_due_plan(office: Office, key: AccountKey) -> None:
+    _give(office, key, 2 * office.now_ms)
+    plan = MonthlyPlan(UNITS[key.unit].scale, 1, 0, date_of(0).toordinal(), office.now_ms)
+    office.state.passes.put_account(replace(office.state.passes.accounts[key], plan=plan))
+
+
+@command(AdjustPasses, "for a large group whose members wait")
+def _grant_to_group(office: Office) -> Command:
+    _put_waiting_members_in_team(office)
     return AdjustPasses((Adjustment("grant", TEAM, Lot(1)),))
+
+
+@command(StartPlan, "for a large group whose members wait")
+def _start_plan(office: Office) -> Command:
+    _put_waiting_members_in_team(office)
+    return StartPlan(TEAM, Lot(1, date_of(0).toordinal(), 2 * office.now_ms), 1, 0)
+
+
+@command(StopPlan, "as it renews for a large group whose members wait")
+def _stop_plan(office: Office) -> Command:
+    _put_waiting_members_in_team(office)
+    _give_due_plan(office, TEAM)
+    return StopPlan(TEAM)
+
+
+@timer(LOT_DUE, "every member's plan renews")
+def _renew(office: Office) -> None:
+    for user_id in office.people[:10_000]:
+        _give_due_plan(office, AccountKey(user_id, "", "desk_hour"))
 
 
 @command(AdjustPasses, "import")
@@ -91,13 +124,15 @@ def _import(office: Office) -> Command:
     return AdjustPasses(tuple(Adjustment("set", AccountKey(each, "", "day"), Lot(10)) for each in people))
 
 
-def _paid_series(office: Office) -> BookSeries:
+def _paid_series(office: Office, *, by_hour: bool = False) -> BookSeries:
     state, groups = office.state, office.groups[: limits.MAX_GROUPS_PER_USER]
     put_groups(state, ApplyContext(state.index, office.now_ms), REGULAR, tuple(sorted(groups)))
-    policy = OwnPolicy(SPACE, replace(GENEROUS, passes_required=True))
+    policy = OwnPolicy(SPACE, replace(GENEROUS, passes_required=True, desks_by_hour=by_hour))
+    unit = desk_unit(by_hour=by_hour)
+    one_date = 24 * 60 if by_hour else 1
     state.accounts.put_own_limits(OwnLimits(REGULAR, (policy,)))
     for group_id in groups:
-        _give(office, AccountKey("", group_id, "day"), 2 * office.now_ms)
+        _give(office, AccountKey("", group_id, unit), 2 * office.now_ms, one_date)
     weeks = range(office.size.request(limits.MAX_SERIES_BOOKINGS))
     items = tuple(office.want(f"paid{week}", 0, cell(EMPTY_DAY + 7 * week), 7 * 24) for week in weeks)
     return BookSeries(series_id="paid", rule="FREQ=WEEKLY", items=items, whole=True)
@@ -106,6 +141,11 @@ def _paid_series(office: Office) -> BookSeries:
 @command(BookSeries, "paid from many groups", by=REGULAR)
 def _book_paid_series(office: Office) -> Command:
     return _paid_series(office)
+
+
+@command(BookSeries, "paid in hours from many groups", by=REGULAR)
+def _book_hourly_series(office: Office) -> Command:
+    return _paid_series(office, by_hour=True)
 
 
 @command(CancelSeries, "refunded to many lots", by=REGULAR)
@@ -176,3 +216,9 @@ read(
 for _route in ("/api/v1/admin/passes", "/api/v1/admin/passes/ledger"):
     read(_route, "?limit=200")
     read(_route, "?format=csv")
+dry_run(
+    "PATCH",
+    "/api/v1/admin/spaces/{space_id}",
+    "checks every balance",
+    lambda _: {"policy": {"desks_by_hour": True}},
+)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from collections import Counter
 from collections.abc import Iterator
+from datetime import date
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -13,7 +14,15 @@ from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, DayGrid, SeatBooked
 from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.passes.model import (
+    AccountKey,
+    Adjusted,
+    Adjustment,
+    AdjustPasses,
+    Lot,
+    StartPlan,
+    StopPlan,
+)
 from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import EXACT_UNDO_MS, MAX_CELL
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -36,31 +45,42 @@ if TYPE_CHECKING:
     from scripts.tools.simulator.workloads.product import Act
 
 TEAM = "team"
-ROOM_MINUTES = 90  # Minutes per grant of room hours; small, so that a booking is paid from several grants.
+GRANT_MINUTES = 90  # Minutes per grant of hours; small, so that a booking is paid from several grants.
 
 
 def pass_keeper(
-    name: str, state: State, regulars: tuple[str, ...], rng: random.Random, *, version_4: bool
+    name: str,
+    state: State,
+    regulars: tuple[str, ...],
+    rng: random.Random,
+    *,
+    version_4: bool,
+    desk_hours: bool,
 ) -> Chosen:
     """Choose an administrator's next action on passes. Some passes expire within seconds; if rooms exist, half are for room hours.
 
     With `version_4`, some passes are valid only for the earliest bookable dates, and some bookings are imported as paid.
+    With `desk_hours`, the annex switches between days and hours, and the team has monthly plans.
     """
     for_rooms = rooms.is_ready(state) and rng.random() < 0.5
-    space_id, size = (rooms.ROOMS, ROOM_MINUTES) if for_rooms else (ANNEX, 1)
+    space_id, size = (rooms.ROOMS, GRANT_MINUTES) if for_rooms else (ANNEX, 1)
     unit: Unit = "room_hour" if for_rooms else "day"
     rules, user_id, roll = rules_of(state, space_id), rng.choice(regulars), rng.random()
     if TEAM not in state.accounts.groups:
         return "group", PutGroup(TEAM, TEAM, new=True)
-    if not rules.policy.passes_required:
-        space, rules = (
-            state.spaces.by_id[space_id],
-            replace(rules, policy=replace(rules.policy, passes_required=True)),
-        )
+    policy = replace(rules.policy, passes_required=True)
+    if desk_hours and not for_rooms and rng.random() < 0.1:
+        policy = replace(policy, desks_by_hour=not policy.desks_by_hour)
+    if policy != rules.policy:
+        space, rules = state.spaces.by_id[space_id], replace(rules, policy=policy)
         terms = space.revision, space.name, space.timezone, space.slot_minutes, rules
         return "require-passes", ReviseSpace(
             space_id, *terms, (), MAX_CELL, ChangeConsent("", "keep", name), windows_under(rules)
         )
+    if policy.desks_by_hour:
+        unit, size = "desk_hour", GRANT_MINUTES
+    if desk_hours and rng.random() < 0.25:
+        return _change_plan(state, AccountKey("", TEAM, unit), 2 * size, rng)
     if roll < 0.15:
         change = ((), (user_id,)) if TEAM in state.accounts.groups_of(user_id) else ((user_id,), ())
         return "members", ChangeGroup(TEAM, *change)
@@ -81,6 +101,15 @@ def pass_keeper(
         lot = lot if rng.random() < 0.3 else Lot(size)
         lot = replace(lot, valid_until=last_day, expires_ms=min(lot.expires_ms, ends_ms))
     return "grant-passes", AdjustPasses((Adjustment("grant", key, lot),))
+
+
+def _change_plan(state: State, key: AccountKey, amount: int, rng: random.Random) -> Chosen:
+    """Stop a plan, or start a plan whose first month ends within seconds. It renews once, because its second month outlasts the run."""
+    if rng.random() < 0.4:
+        return "stop-plan", StopPlan(key)
+    today = state.now_ms // CELL_MS // CELLS_PER_DAY + EPOCH_ORDINAL
+    first_month = Lot(amount, today - 1, state.now_ms + rng.randint(1, 3_000))
+    return "start-plan", StartPlan(key, first_month, date.fromordinal(today).day, 0)
 
 
 def _cancelled_on_shared_day(state: State) -> set[str]:
@@ -118,6 +147,11 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
             key, amount = command.items[0].key, command.items[0].lot.amount
             acknowledged[key] += amount * (outcome is not None and outcome.ok)
             possible[key] += amount * (outcome is None or outcome.ok)
+        elif isinstance(command, StartPlan):
+            result = outcome and outcome.result
+            has_started = isinstance(result, Adjusted) and result.line.kind == "granted"
+            acknowledged[command.key] += command.lot.amount * has_started
+            possible[command.key] += 2 * command.lot.amount * (outcome is None or has_started)
     for key, account in state.passes.accounts.items():
         if not acknowledged[key] <= account.granted <= possible[key]:
             yield f"{key} was granted {acknowledged[key]} passes, and has got {account.granted}"

@@ -240,7 +240,8 @@ class Product:
         elif self._programs and person.id == HEAD and state.version > 1 and rng.random() < PROGRAMS_SHARE:
             person, chosen = program(person, name, state, rng)
         elif self._passes and state.version > 2 and rng.random() < PASSES_SHARE:
-            chosen = pass_keeper(name, state, REGULARS, rng, version_4=version_4)
+            desk_hours = world.settings.desk_hours and state.version >= SINCE["desk_hour"]
+            chosen = pass_keeper(name, state, REGULARS, rng, version_4=version_4, desk_hours=desk_hours)
         elif self._quotas and rng.random() < QUOTA_SHARE:
             chosen = quota_keeper(person.id, name, state, REGULARS, rng)
         elif self._clerks and rng.random() < STAFF_SHARE:

@@ -49,10 +49,13 @@ class Alone:
         version_4: bool = False,
         staff_lists: bool = False,
         undo: bool = False,
+        desk_hours: bool = False,
         restored_share: float = RESTORED_SHARE,
     ) -> None:
         self.seed = seed
-        self.settings = Settings(version_4=version_4, staff_lists=staff_lists, undo=undo)
+        self.settings = Settings(
+            version_4=version_4, staff_lists=staff_lists, undo=undo, desk_hours=desk_hours
+        )
         self.calm = False
         self.state, self.twin = State(), State()
         self.state.version = self.twin.version = VERSION  # Enable the newest features too.

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
 from scripts.tools.model.passes import violations
-from tests.api.invariants.features.room_hours import HOUR, ROOMS, owners
+from tests.api.invariants.features.room_hours import HOUR, ROOMS, charge_in, owners
 from tests.api.invariants.machine import Invariant, Machine, clock, pick_from, picks
 from tests.api.invariants.model import ADMIN, DAY, STAFF, instant
 
@@ -35,15 +35,16 @@ class Meeting:
 class LostRoomHours(Machine):
     """A state machine for outages, closures and later edits under paid meetings. It runs alone, and without check-in."""
 
+    unit = "room_hour"
+
     def prepare(self):
         super().prepare()
         self.meetings, self.closed = {}, set()
         self.outages = {owner: set() for owner in ROOMS}
-        for owner, seat in ROOMS.items():
-            self.configure("PATCH", f"spaces/night/seats/{seat}", {"kind": "room", "capacity": 2})
-            grant = {"user_id": self.cluster.ids[owner], "unit": "room_hour", "amount": GRANTED_HOURS}
+        for owner in ROOMS:
+            grant = {"user_id": self.cluster.ids[owner], "unit": self.unit, "amount": GRANTED_HOURS}
             assert self.call(STAFF, "POST", "admin/passes", grant).ok
-        self.configure("PATCH", "spaces/night", {"policy": {"passes_required": True}})
+        charge_in(self, self.unit)
 
     def _slot(self, offset):
         return (self.model.now // HOUR + offset) * HOUR

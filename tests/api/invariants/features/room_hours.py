@@ -41,16 +41,25 @@ def _paid_minutes(uses, owner):
     return sum(each.paid_minutes for each in uses.values() if each.owner == owner)
 
 
+def charge_in(machine, unit):
+    """Make the members' seats cost room hours or desk hours."""
+    for seat in ROOMS.values() if unit == "room_hour" else ():
+        machine.configure("PATCH", f"spaces/night/seats/{seat}", {"kind": "room", "capacity": 2})
+    policy = {"passes_required": True, "desks_by_hour": unit == "desk_hour"}
+    machine.configure("PATCH", "spaces/night", {"policy": policy})
+
+
 class RoomHours(Machine):
-    """A state machine for room hour passes. It runs alone, because the other features' model of charging covers only desks."""
+    """A state machine for room hour passes. It runs alone, because the other features' model of charging covers only desk days."""
+
+    unit = "room_hour"
 
     def prepare(self):
         super().prepare()
         self.uses, self.granted = {}, dict.fromkeys(ROOMS, 0)
-        for owner, seat in ROOMS.items():
-            self.configure("PATCH", f"spaces/night/seats/{seat}", {"kind": "room", "capacity": 2})
+        for owner in ROOMS:
             self.grant(owner, 3.5)
-        self.configure("PATCH", "spaces/night", {"policy": {"passes_required": True}})
+        charge_in(self, self.unit)
         self.configure("POST", "spaces/night/checkin", {"grace_minutes": GRACE})
 
     def _left(self, owner):
@@ -110,7 +119,7 @@ class RoomHours(Machine):
 
     @rule(owner=owners, hours=st.sampled_from((2, 0.5, 4)))
     def grant(self, owner, hours):
-        body = {"user_id": self.cluster.ids[owner], "unit": "room_hour", "amount": hours}
+        body = {"user_id": self.cluster.ids[owner], "unit": self.unit, "amount": hours}
         assert self.call(STAFF, "POST", "admin/passes", body).ok
         self.granted[owner] += hours * HOUR
 

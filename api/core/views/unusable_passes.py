@@ -1,0 +1,116 @@
+"""Warnings about passes that their holder cannot spend, because `desks_by_hour` decides which unit pays for a desk."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from deskraft.api.core.views.people import person_view
+from deskraft.statemachine.accounts.user_limits.model import OwnPolicy
+from deskraft.statemachine.booking.passes.model import AccountKey
+from deskraft.statemachine.booking.passes.units import UNITS, Unit, desk_unit
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
+from deskraft.statemachine.state import State
+from deskraft.wire.groups import GroupNameView
+from deskraft.wire.spaces import PolicyWarningView
+
+
+class Spending:
+    """Finds the units in which holders are charged. `planned` replaces the stored rules of its space."""
+
+    def __init__(self, state: State, planned: SpaceRules | None = None) -> None:
+        self._state = state
+        self._rules = state.spaces.rules | ({planned.space_id: planned} if planned else {})
+        self._space_id = planned.space_id if planned else ""
+        self._ruled_groups = {
+            entry.group_id for rules in self._rules.values() for entry in rules.group_policies
+        }
+        self._cache: dict[object, set[Unit]] = {}
+
+    def is_unusable(self, key: AccountKey) -> bool:
+        """Return whether no space charges the holder in this unit.
+
+        Desk days and room hours are often granted before passes are required. So they count only for a holder who pays by the hour.
+        """
+        pays_by_hour = False
+        for units in self._units_of_spenders(key):
+            if key.unit in units:
+                return False
+            pays_by_hour |= "desk_hour" in units
+        return pays_by_hour or key.unit == "desk_hour"
+
+    def warnings(self, keys: Iterable[AccountKey]) -> Iterator[PolicyWarningView]:
+        """Yield a warning for each of these accounts that has passes or a plan, and is unusable."""
+        for key in keys:
+            account = self._state.passes.accounts.get(key)
+            if account is not None and (account.lots or account.plan) and self.is_unusable(key):
+                yield self._warning(key)
+
+    def _warning(self, key: AccountKey) -> PolicyWarningView:
+        user = self._state.accounts.users.get(key.user_id)
+        group = self._state.accounts.groups.get(key.group_id)
+        return PolicyWarningView(
+            "unusable-passes",
+            unusable_text(user.login if user else f"The group {key.group_id}", key.unit),
+            self._space_id,
+            group=GroupNameView(group.id, group.name) if group else None,
+            user=person_view(user) if user else None,
+            unit=key.unit,
+        )
+
+    def _units_of_spenders(self, key: AccountKey) -> Iterator[set[Unit]]:
+        accounts = self._state.accounts
+        user_ids = accounts.members.get(key.group_id, ()) if key.group_id else (key.user_id,)
+        if not user_ids:
+            yield self._units((key.group_id,), ())
+        for user_id in user_ids:
+            limits = accounts.own_limits.get(user_id)
+            yield self._units(accounts.groups_of(user_id), limits.policies if limits else ())
+
+    def _units(self, group_ids: tuple[str, ...], own_policies: tuple[OwnPolicy, ...]) -> set[Unit]:
+        groups = frozenset(self._ruled_groups.intersection(group_ids))
+        if (groups, own_policies) not in self._cache:
+            own = {entry.space_id: entry.policy for entry in own_policies}
+            self._cache[groups, own_policies] = set(self._charged_units(groups, own))
+        return self._cache[groups, own_policies]
+
+    def _charged_units(self, groups: frozenset[str], own: dict[str, Policy]) -> Iterator[Unit]:
+        for space_id in self._rules.keys() | own.keys():
+            rules = self._rules.get(space_id) or SpaceRules(space_id)
+            of_groups = (entry.policy for entry in rules.group_policies if entry.group_id in groups)
+            policy = own.get(space_id) or next(of_groups, rules.policy)
+            is_charged = policy.passes_required or any(zone.passes_required for zone in rules.zones)
+            if rules.retired or not is_charged:
+                continue
+            yield desk_unit(by_hour=policy.desks_by_hour)
+            if self._state.spaces.rooms.get(space_id):
+                yield "room_hour"
+
+
+def unusable_text(holder: str, unit: Unit) -> str:
+    """Say that a holder cannot spend a unit, and what to do about it."""
+    return (
+        f"{holder} cannot spend {UNITS[unit].label}s, because no space charges them in that unit. "
+        "Grant another unit, or check passes_required and desks_by_hour in the limits that apply to them."
+    )
+
+
+def after_switch(state: State, before: SpaceRules, rules: SpaceRules) -> Iterator[PolicyWarningView]:
+    """Yield a warning for each balance that a change of a space's rules makes unusable."""
+    if _pricing(before) == _pricing(rules):
+        return
+    earlier = Spending(state, before)
+    keys = (key for key in state.passes.accounts if not earlier.is_unusable(key))
+    yield from Spending(state, rules).warnings(keys)
+
+
+def _pricing(rules: SpaceRules) -> object:
+    policies = [("", rules.policy), *((entry.group_id, entry.policy) for entry in rules.group_policies)]
+    switches = [(group_id, policy.passes_required, policy.desks_by_hour) for group_id, policy in policies]
+    return switches, any(zone.passes_required for zone in rules.zones)
+
+
+def usable_accounts(state: State, user_ids: Iterable[str]) -> list[AccountKey]:
+    """Return the users' own accounts that are usable now, for `Spending.warnings` to check after a change."""
+    spending = Spending(state)
+    keys = (AccountKey(user_id, "", unit) for user_id in user_ids for unit in UNITS)
+    return [key for key in keys if key in state.passes.accounts and not spending.is_unusable(key)]

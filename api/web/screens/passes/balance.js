@@ -1,0 +1,80 @@
+// The line that tells a member what is left of her passes and monthly limits, and when they renew.
+
+import { el } from "../../lib/dom.js";
+import { followOwn } from "../../lib/event_stream.js";
+import { translate } from "../../lib/i18n.js";
+import { LiveData } from "../../lib/live.js";
+import { amountText, deskUnit, renewalText } from "../../lib/pass_amounts.js";
+import { deskPolicy } from "../../lib/policies.js";
+import { api } from "../../lib/requests.js";
+import { isAdmin, user } from "../../lib/session.js";
+import { spaceName, spaces } from "../../lib/spaces.js";
+import { durationName } from "../../lib/time.js";
+import { hasMonthlyLimit, requiresPasses } from "./cost.js";
+
+/** Describe the sum of these balances in one unit. */
+function unitText(unit, balances) {
+  const ofUnit = balances.filter((balance) => balance.unit === unit);
+  const total = ofUnit.reduce((sum, { balance }) => sum + balance, 0);
+  const [renewal] = ofUnit.flatMap(({ plan }) => plan?.renews_on ?? []).sort();
+  return translate("passes.youHave", { amount: amountText(total, unit) }) + renewalText(renewal);
+}
+
+function limitText(limit) {
+  const amount = amountText(limit.left_minutes / 60, `${limit.seat_kind}_hour`);
+  const total = durationName(limit.limit_minutes);
+  return translate("passes.leftThisMonth", { amount, total }) + renewalText(limit.renews_on);
+}
+
+/** Describe each monthly limit of a response of /me/passes, with the name of its space. */
+export const limitTexts = ({ monthly_limits: limits = [] }) =>
+  limits.map((limit) => `${spaceName(limit.space_id)} · ${limitText(limit)}`);
+
+function allTexts(mine) {
+  const units = new Set(mine.balances.map(({ unit }) => unit));
+  return [...[...units].map((unit) => unitText(unit, mine.balances)), ...limitTexts(mine)];
+}
+
+function deskTexts({ balances, monthly_limits: limits = [] }, space) {
+  const policy = deskPolicy(space, user());
+  const unit = deskUnit(policy);
+  const hasPaidZone = space.zone_rules.some((rule) => rule.passes_required);
+  const pays = policy.passes_required || (hasPaidZone && balances.some((balance) => balance.unit === unit));
+  const texts = limits
+    .filter((limit) => limit.space_id === space.id && limit.seat_kind === "desk")
+    .map(limitText);
+  return pays ? [unitText(unit, balances), ...texts] : texts;
+}
+
+const counts = (space) => !isAdmin() && (requiresPasses(space) || hasMonthlyLimit(space));
+
+/**
+ * Build the line for the desks of `space`, or for everything if there is no `space`. It follows changes until `stop()`.
+ * It makes no request where neither passes nor monthly limits apply.
+ */
+export function balanceLine(space = /** @type {any} */ (null)) {
+  const policy = space && counts(space) && deskPolicy(space, user());
+  // A line that is certain to come has its room from the start, so that nothing moves under a finger.
+  const hidden = !(policy?.passes_required || policy?.monthly_minutes);
+  const node = el("p", { class: "passes-left", text: "\u00a0", hidden });
+  const read = async () => {
+    if (!(space ? [space] : await spaces([])).some(counts)) return [];
+    const mine = await api.get("/api/v1/me/passes?limit=1");
+    return space ? deskTexts(mine, space) : allTexts(mine);
+  };
+  const draw = (texts) => {
+    node.textContent = texts.join("\n");
+    node.hidden = !texts.length;
+  };
+  // The screen reports a failure to load, so this line's errors go to an element that is not shown.
+  const live = new LiveData(el("div"), { read, draw, isQuiet: () => true });
+  live.follow(["deskraft.passes"]);
+  live.until(
+    followOwn(
+      ["deskraft.booking", "deskraft.waitlist.promoted"],
+      (event) => event.data.user_id && live.soon(),
+    ),
+  );
+  live.load();
+  return { node, stop: live.stop };
+}

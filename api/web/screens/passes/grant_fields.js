@@ -1,0 +1,52 @@
+// The form fields that describe a grant of passes: a pack or a monthly plan.
+
+import { ValidationError } from "../../lib/components.js";
+import { choice, el } from "../../lib/dom.js";
+import { PASS_UNITS } from "../../lib/facts.js";
+import { translate } from "../../lib/i18n.js";
+import { isPerDate } from "../../lib/pass_amounts.js";
+import { dateInput } from "../../lib/pickers.js";
+import { check, field, textInput } from "../admin/forms.js";
+
+export const amountInput = () =>
+  el("input", { type: "number", name: "amount", required: true, min: 0, max: 100_000, step: "any" });
+
+export function amountOf(input, unit) {
+  const amount = input.valueAsNumber;
+  if (!(amount > 0 && Number.isInteger(isPerDate(unit) ? amount : amount * 4)))
+    throw new ValidationError(translate("passes.amountWrong"));
+  return amount;
+}
+
+/** Build the fields, starting from `preset.unit` and `preset.amount`. `read()` returns the grant's body without its holder. */
+export function grantFields(preset) {
+  const units = PASS_UNITS.map((name) => [name, translate(`passes.unit.${name}`)]);
+  const unit = choice(units, preset.unit, { name: "unit" });
+  const amount = amountInput();
+  amount.value = preset.amount ?? "";
+  const monthly = el("input", { type: "checkbox", name: "monthly" });
+  const monthlyHint = el("p", { class: "note", text: translate("passes.monthlyHint"), hidden: true });
+  const validUntil = dateInput({ name: "valid_until" });
+  const validity = field(translate("passes.expires"), validUntil, translate("passes.expiresHint"));
+  const reason = textInput("reason", { required: false });
+  monthly.addEventListener("change", () => {
+    validity.hidden = monthly.checked;
+    monthlyHint.hidden = !monthly.checked;
+  });
+  const quantity = [field(translate("passes.amount"), amount), field(translate("passes.what"), unit)];
+  return {
+    nodes: [
+      el("div", { class: "passes-fields" }, quantity),
+      check(translate("passes.monthly"), monthly),
+      monthlyHint,
+      validity,
+      field(translate("passes.note"), reason, translate("passes.reasonHint")),
+    ],
+    read: () => ({
+      unit: unit.value,
+      amount: amountOf(amount, unit.value),
+      reason: reason.value,
+      ...(monthly.checked ? { repeat: "monthly" } : { valid_until: validUntil.value || undefined }),
+    }),
+  };
+}

@@ -1,0 +1,59 @@
+"""The calendar of monthly plans. Dates are ordinals.
+
+`Transaction.account` renews a plan that is due, and moves its date in the same step. So a plan renews exactly once, whether
+its timer or a booking reads the account first, and no booking is refused while thousands of timers are still waiting.
+"""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from deskraft.statemachine.booking.passes.model import Lot, MonthlyPlan
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, first_of_month, offset_at
+from deskraft.statemachine.spaces.spaces.model import Offsets
+from deskraft.statemachine.store.tables import ApplyContext, Tables
+
+LONGEST_MONTH = 31
+RENEWAL_WORK = 20
+
+
+def renewal_after(day: int, day_of_month: int) -> int:
+    """Return the first renewal after a date: on `day_of_month`, or on the last day of a shorter month."""
+    month = _month_start(day)
+    renewal = _renewal_in(month, day_of_month)
+    if renewal > day:
+        return renewal
+    return _renewal_in(_month_start(month + LONGEST_MONTH), day_of_month)
+
+
+def _renewal_in(month: int, day_of_month: int) -> int:
+    last_day = _month_start(month + LONGEST_MONTH) - 1
+    return min(month + day_of_month - 1, last_day)
+
+
+def _month_start(day: int) -> int:
+    return EPOCH_DAY + first_of_month(day - EPOCH_DAY)
+
+
+def renewed(tables: Tables, context: ApplyContext, plan: MonthlyPlan) -> MonthlyPlan:
+    """Return a due plan as it is after its renewal. Months that were missed are skipped."""
+    context.work += RENEWAL_WORK + len(tables.zone_data)
+    now_cell = context.now_ms // CELL_MS
+    offsets = _westernmost_zone(tables, now_cell) or ((0, plan.utc_offset),)
+    today = EPOCH_DAY + (now_cell + offset_at(offsets, now_cell)) // CELLS_PER_DAY
+    renews_on = renewal_after(max(today, plan.renews_on), plan.day_of_month)
+    # Where the clocks go back across midnight, tomorrow may already have begun once.
+    renews_ms = max(day_start(offsets, renews_on), now_cell + 1) * CELL_MS
+    return replace(plan, renews_on=renews_on, renews_ms=renews_ms, paused=False, unannounced=plan.amount)
+
+
+def _westernmost_zone(tables: Tables, cell: int) -> Offsets:
+    """Return the offsets of the time zone in which a date ends last, because passes are valid in every space."""
+    zones = (tables.zone_data[name][-1].offsets for name in sorted(tables.zone_data))
+    return min(zones, key=lambda offsets: offset_at(offsets, cell), default=())
+
+
+def current_lot(plan: MonthlyPlan) -> Lot:
+    """Return the passes of the month that ends at the plan's next renewal."""
+    return Lot(plan.amount, plan.renews_on - 1, plan.renews_ms)

@@ -1,0 +1,98 @@
+"""Browser tests of selling hours: staff sell and stop a plan, and the member always reads what is left."""
+
+from __future__ import annotations
+
+from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import id_of
+from tests.browser.assertions import expect
+from tests.browser.booking import open_day
+from tests.browser.owners import MONDAY, booked, called, own_screen
+from tests.browser.pages import assert_accessible, row_action
+from tests.browser.test_desk_plans import desk, submit
+
+
+async def sell_hours(node, plan=0):
+    """Charge desks by the hour, give Alice a plan of that many hours, and return her token."""
+    admin, alice = await node.admin(), await node.user()
+    await good(await node.patch(HQ, {"policy": {"passes_required": True, "desks_by_hour": True}}, admin))
+    if plan:
+        grant = {
+            "user_id": await id_of(node, alice),
+            "unit": "desk_hour",
+            "amount": plan,
+            "repeat": "monthly",
+        }
+        await called(node, admin, "/api/v1/admin/passes", grant)
+    return alice
+
+
+async def test_staff_sell_follow_and_stop_a_monthly_plan(node, open_page):
+    alice = await sell_hours(node)
+    page = await desk(node, open_page, language="en")
+    await page.get_by_role("link", name="Passes").click()
+
+    async def open_grant(amount):
+        await page.get_by_role("button", name="Grant passes").click()
+        await page.locator("dialog [name=who]").fill("alice")
+        await page.locator("dialog [name=amount]").fill(amount)
+
+    await open_grant("40")
+    await page.get_by_label("Monthly plan").check()
+    await assert_accessible(page)
+    await submit(page)
+    row = page.locator("[data-balance=desk_hour]")
+    await expect(row).to_contain_text("Plan: 40 h of desk time a month, renews on")
+    await booked(node, alice, "A1", MONDAY, 10)
+    await expect(row).to_contain_text("39 h of desk time")
+    await row_action(row, "stop-plan")
+    await submit(page)
+    await expect(page.locator("[data-line=plan-stopped]")).to_contain_text("39 h")
+    await open_grant("1")
+    await page.locator("dialog [name=unit]").select_option("day")
+    await submit(page)
+    await expect(page.get_by_text("Desk days can’t be spent by: alice.")).to_be_visible()
+
+
+async def test_member_reads_her_hours_and_their_renewal(node, open_page):
+    alice = await sell_hours(node, plan=1.5)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    line = page.locator(".passes-left")
+    await expect(line).to_have_text("You have 1 h 30 min of desk time left. Renews on 22 December.")
+    await open_day(page, "hq", MONDAY)
+    await booked(node, alice, "A1", MONDAY, 20)
+    await expect(line).to_have_text("You have 30 min of desk time left. Renews on 22 December.")
+    await expect(page.locator("main")).to_contain_text("30 min of desk time left. Renews on 22 December. Ask")
+    await assert_accessible(page)
+
+
+async def test_member_with_a_monthly_limit_reads_it_instead_of_no_passes(node, open_page):
+    await good(await node.patch(HQ, {"policy": {"monthly_minutes": 2400}}, await node.admin()))
+    await booked(node, await node.user(), "A1", MONDAY, 10)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    left = "39 h of desk time, out of 40 h. Renews on 1 December."
+    await expect(page.locator(".passes-left")).to_contain_text(left)
+    await open_day(page, "hq", MONDAY)
+    await expect(page.locator(".passes-left")).to_contain_text(left)
+    await page.evaluate("location.hash = '#/mine/passes'")
+    await expect(page.locator(".passes")).to_contain_text(left)
+    await expect(page.locator(".passes")).not_to_contain_text("no passes")
+
+
+async def test_member_is_asked_before_she_loses_last_months_hours(node, open_page):
+    alice = await sell_hours(node, plan=40)
+    series = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-28T10:00:00+03:00"}
+    await called(node, alice, "/api/v1/series", series | {"rrule": "FREQ=WEEKLY;COUNT=3"})
+    node.replica.set_clock("2026-12-23T10:00:00+03:00")
+    page = await own_screen(node, open_page, "mine", language="en")
+    dialog = page.locator("dialog[open]").last
+    for scope, warning in ("Only this", "You lose 1 h of desk time"), ("later", "for 3 of these bookings"):
+        await row_action(page.locator("[data-booking]").first, "cancel")
+        await dialog.get_by_role("button", name=scope).click()
+        await expect(dialog).to_contain_text(warning)
+        await dialog.get_by_role("button", name="Keep").click()
+    await page.get_by_role("button", name="Days off").click()
+    await dialog.locator("[type=date]").last.fill("2027-01-05")
+    await dialog.locator("button.danger").click()
+    await expect(dialog).to_contain_text("for 2 of these bookings")
+    await dialog.get_by_role("button", name="Cancel anyway").click()
+    await expect(page.locator("[data-booking]").first).to_contain_text("11")
