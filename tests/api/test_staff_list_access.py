@@ -219,6 +219,13 @@ async def test_login_does_not_rename_with_a_new_address_or_beside_its_owners_row
     assert "ambiguous-match" in codes((await send(node, "people", f"login,name,email\n{rows}"))["lines"])
 
 
+async def test_unblocked_leaver_does_not_hold_a_newcomer_with_her_first_name(node):
+    await holding(node, PREDECESSOR)
+    await holding(node)
+    await administer(node, "ida", "unblock")
+    assert tally(await holding(node, f"Ida Horn,{NEW}"))[:3] == (1, 0, 0)
+
+
 async def test_login_does_not_rename_an_account_in_doubt(node):
     await holding(node, PREDECESSOR)
     await holding(node, SUCCESSOR)

@@ -63,10 +63,11 @@ class AccountIndex:
     async def find_missing(self, matched_ids: Container[str]) -> None:
         """Index the names of the listed people whom no row matches."""
         async for user_id in paced(self.listed_ids, _ACCOUNTS_A_TURN):
-            if user_id in matched_ids:
+            listing = listing_of(self._state, user_id)
+            # A leaver who was unblocked by hand is absent from every list, and would be asked about for every newcomer.
+            if user_id in matched_ids or listing.has_left or listing.is_unblocked:
                 continue
             user = self._state.accounts.users[user_id]
-            listing = listing_of(self._state, user_id)
             words = _name_words(listing.display_name or user.display_name, listing.address or user.login)
             self.missing[user_id] = words
             for word in words:
