@@ -37,13 +37,32 @@ PROGRAMS = (
         "the tests of the broker",
         "node/transports/test_broker.py integration/test_webhooks_and_broker.py integration/test_security_stream.py",
     ),
-    Program("nginx", "the tests behind a proxy", "integration/test_proxy.py"),
-    Program("haproxy", "the tests behind a proxy", "integration/test_proxy.py"),
-    Program("caddy", "the tests behind a proxy", "integration/test_proxy.py"),
+    Program(
+        "nginx",
+        "the tests behind a proxy",
+        "integration/test_deployed_cluster.py integration/test_proxy.py integration/test_proxy_fallback.py",
+    ),
+    Program(
+        "haproxy", "the tests behind a proxy", "integration/test_proxy.py integration/test_proxy_fallback.py"
+    ),
+    Program(
+        "caddy", "the tests behind a proxy", "integration/test_proxy.py integration/test_proxy_fallback.py"
+    ),
     Program("curl", "the runbook's shell functions", "integration/test_runbook_functions.py"),
     Program("jq", "the runbook's shell functions", "integration/test_runbook_functions.py"),
     Program("postfix", "the tests with a real mail server", "integration/test_postfix.py"),
-    Program("nft", "faults that drop packets", "chaos/test_packets.py", package="nftables"),
+    Program(
+        "nft",
+        "faults that drop packets",
+        "chaos/test_packets.py integration/test_deployed_cluster.py",
+        package="nftables",
+    ),
+    Program(
+        "ip",
+        "faults in network namespaces",
+        "chaos/test_packets.py integration/test_deployed_cluster.py",
+        package="iproute2",
+    ),
     Program("faketime", "faults with wrong clocks", "chaos node/test_archive_scale.py"),
     Program(
         "strace",
@@ -52,10 +71,7 @@ PROGRAMS = (
     ),
     Program("prometheus", "the alerts and the dashboard", "integration/test_deploy.py"),
 )
-NIGHTLY_PROGRAMS = (
-    Program("ip", "faults in network namespaces", "chaos/test_packets.py", package="iproute2"),
-    Program("minisign", "a release's signature", "scripts/test_artifacts.py"),
-)
+NIGHTLY_PROGRAMS = (Program("minisign", "a release's signature", "scripts/test_artifacts.py"),)
 
 
 def install(programs: Sequence[Program]) -> None:
