@@ -135,6 +135,7 @@ class Membership(BaseClient):
         proof_of_work_bits: int | None = None,
         lapse_days: int | None = None,
         default_shown_to: str | None = None,
+        organisation_kind: str | None = None,
         key: str | None = None,
     ) -> Settings:
         """Set who may register: "open", "invitation", "domain" or "closed". None leaves a setting unchanged. Raises Refused: "no-mail"."""
@@ -146,6 +147,7 @@ class Membership(BaseClient):
             "proof_of_work_bits": proof_of_work_bits,
             "lapse_days": lapse_days,
             "default_shown_to": default_shown_to,
+            "organisation_kind": organisation_kind,
         }
         body = {name: value for name, value in changes.items() if value is not None}
         return await self.send("PATCH", "/api/v1/admin/settings", body, Settings, key=key)

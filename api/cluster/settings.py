@@ -139,6 +139,10 @@ class SettingsBody(Body, frozen=True, omit_defaults=True):
             description="Show the logo in place of the name. For a new logo, the default is true if it is twice as wide as high."
         ),
     ] = UNSET
+    organisation_kind: Annotated[
+        Literal["office", "coworking"] | UnsetType,
+        Meta(description="A coworking's members are no team. No other setting changes with it."),
+    ] = UNSET
 
 
 ROUTES = Routes()
@@ -232,7 +236,8 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         body.lapse_days,
     )
     sets_admission = any(value is not UNSET for value in admission_fields)
-    sets_visibility = body.directory is not UNSET or body.default_shown_to is not UNSET
+    visibility_fields = (body.directory, body.default_shown_to, body.organisation_kind)
+    sets_visibility = any(value is not UNSET for value in visibility_fields)
     if not (sets_admission or sets_visibility):
         return None
     before = state.registration.rule
@@ -253,7 +258,10 @@ def _rule(state: State, body: SettingsBody) -> RegistrationRule | None:
         lapse_days=before.lapse_days if body.lapse_days is UNSET else body.lapse_days,
         lists_everyone=before.lists_everyone if body.directory is UNSET else body.directory == "everyone",
         default_shown_to=before.default_shown_to,
+        is_coworking=before.is_coworking,
     )
+    if body.organisation_kind is not UNSET:
+        rule = replace(rule, is_coworking=body.organisation_kind == "coworking")
     if body.default_shown_to is not UNSET:
         shown_to = "" if body.default_shown_to == "nobody" else body.default_shown_to
         rule = replace(rule, default_shown_to=shown_to)
@@ -288,4 +296,5 @@ def _view(state: State) -> SettingsView:
         logo_path=brand.logo_path or None,
         default_shown_to=rule.default_shown_to or "nobody",
         logo_has_name=brand.logo_has_name,
+        organisation_kind="coworking" if rule.is_coworking else "office",
     )

@@ -106,9 +106,7 @@ class MyWeekView(Struct, frozen=True):
     ] = False
     has_colleagues: Annotated[
         bool,
-        Meta(
-            description="The caller is in a group, or registration is not open. Otherwise others are strangers."
-        ),
+        Meta(description="This is an office, and the caller is in a group or registration is not open."),
     ] = False
     regular_days: Annotated[
         int, Meta(description="How many of the member's recent days here have their usual hours.")

@@ -17,6 +17,7 @@ OPEN = {
     "shown_name": "Коворкинг",
     "logo_path": None,
     "logo_has_name": False,
+    "organisation_kind": "office",
     "default_shown_to": "nobody",
     "registration": "open",
     "mail_domains": [],

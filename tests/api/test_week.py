@@ -258,6 +258,16 @@ async def test_small_office_is_the_team_of_a_member_without_groups_unless_strang
     assert (await office.get(WEEK))["has_colleagues"], "Alice is in a group"
 
 
+async def test_members_of_a_coworking_are_no_team_even_if_they_were_invited(office: Office) -> None:
+    await show_to(office.node, office.alice, "everybody")
+    carol = await office.node.user("carol")
+    for body in ({"organisation_kind": "coworking"}, {"registration": "invitation"}):
+        await good(await office.node.patch(SETTINGS, body, office.admin))
+    week = await office.get(WEEK, carol)
+    assert (week["team_size"], week["has_colleagues"]) == (0, False)
+    assert not (await office.get(WEEK))["has_colleagues"], "Alice's group may be only a tariff"
+
+
 async def test_deputy_reads_the_week_without_the_team(office: Office) -> None:
     query = f"?user_id={office.alice_id}"
     await expect_problem(await office.node.get(WEEK + query, office.bob), 403, "forbidden")

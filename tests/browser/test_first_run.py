@@ -13,6 +13,7 @@ from deskraft.node.config.cluster_file import load_config
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.versions import VERSIONS
 from tests.api.conftest import CHEAP, CONFIG, PASSWORD, expect_problem
+from tests.api.test_locales import dictionary
 from tests.api.test_pictures import png
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
@@ -130,13 +131,11 @@ async def test_manager_sets_up_office_and_invited_member_books(fresh, open_page,
     await go_on(page, "rules")
     await page.reload()  # The wizard resumes at the same step.
     await page.locator("[data-rule=weekly_minutes] [role=switch]").check()
-    for registration, directory, shown_to in (
-        ("open", "known", "nobody"),
-        ("invitation", "everyone", "everybody"),
-    ):
+    for registration, privacy in (("open", "known"), ("invitation", "everyone")):
         await page.locator(f"[name=registration][value={registration}]").check()
-        await expect(page.locator("[name=directory]")).to_have_value(directory)
-        await expect(page.locator("[name=default_shown_to]")).to_have_value(shown_to)
+        await expect(page.locator("[data-privacy]")).to_contain_text(
+            dictionary(language)[f"admin.setup.privacy.{privacy}"][:20]
+        )
     await assert_accessible(page)
     await go_on(page, "people")
     links = {kind: await invitation(page, kind) for kind in ("members", "staff")}
@@ -170,6 +169,42 @@ async def test_manager_sets_up_office_and_invited_member_books(fresh, open_page,
     staff = await join(fresh, open_page, links["staff"], "sam", language=language)
     await staff.evaluate("(hash) => { location.hash = hash; }", f"#/desk?date={MONDAY}")
     await expect(staff.locator("main")).to_contain_text("maria")
+
+
+async def set_up_coworking(node, open_page):
+    """Accept every suggestion for a coworking, and return the registration and privacy settings."""
+    page = await visit_as_admin(node, open_page, language="en", device="phone")
+    await page.get_by_role("radio", name="Coworking").check()
+    await assert_accessible(page)
+    await page.locator("[name=contact]").fill("Ground floor")
+    await start(page, "Loft", "A1-A3")
+    await go_on(page, "plan")
+    await page.reload()
+    await at_step(page, "plan")
+    for step in ("rules", "people", "done"):
+        await go_on(page, step)
+        await assert_no_sideways_scroll(page)
+        assert not re.search(
+            "office|your team|colleague|staff list", await page.locator("main").inner_text(), re.IGNORECASE
+        )
+    settings = await (await node.get("/api/v1/admin/settings", await node.admin())).json()
+    assert settings["organisation_kind"] == "coworking"
+    return {name: settings[name] for name in ("registration", "directory", "default_shown_to")}
+
+
+async def test_coworking_gets_open_registration_privacy_weekends_and_hours(fresh, open_page):
+    settings = await set_up_coworking(fresh, open_page)
+    assert settings == {"registration": "open", "directory": "known", "default_shown_to": "nobody"}
+    (space,) = await managed_spaces(fresh)
+    assert all(space["hours"].values()) and space["contact"] == "Ground floor"
+    assert space["policy"]["passes_required"] and space["policy"]["desks_by_hour"]
+
+
+async def test_cluster_with_members_keeps_its_settings(fresh, open_page):
+    await fresh.user()
+    settings = {"registration": "invitation", "directory": "everyone", "default_shown_to": "groups"}
+    await fresh.patch("/api/v1/admin/settings", settings, await fresh.admin())
+    assert await set_up_coworking(fresh, open_page) == settings
 
 
 async def managed_spaces(node):

@@ -22,7 +22,9 @@ WHOLE_DAY = Hours(0, 24 * 60)
 
 
 def has_colleagues(state: State, user_id: str) -> bool:
-    """Return whether the user belongs with other people: in a group, or in an office that strangers cannot join."""
+    """Return whether the user works in an office, and is in a group or among people whom strangers cannot join."""
+    if state.registration.rule.is_coworking:
+        return False
     return bool(state.accounts.groups_of(user_id)) or state.registration.rule.registration != "open"
 
 

@@ -168,7 +168,7 @@ def _exemption(
 ) -> PolicyWarningView:
     subject = user.login if user else f"The group {group and group.id}"
     detail = (
-        f"{subject} books without passes in {space_id}, except in zones that require them. "
+        f"{subject} books without passes in {space_id}, rooms too, except in zones that require them. "
         "To charge them, set passes_required in the limits that apply to them."
     )
     person = person_view(user) if user else None

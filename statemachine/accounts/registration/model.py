@@ -21,6 +21,7 @@ class RegistrationRule(Record, frozen=True):
     - `lapse_days`: accounts are erased after this many days without use; 0 disables this.
     - `lists_everyone`: every user can find every other user by name.
     - `default_shown_to`: who sees where a new account's user sits, until that user chooses.
+    - `is_coworking`: the users are customers, and so are no team even if they were invited.
     """
 
     registration: Registration = "open"
@@ -31,6 +32,7 @@ class RegistrationRule(Record, frozen=True):
     lapse_days: int = 0
     lists_everyone: bool = False
     default_shown_to: ShownTo = ""
+    is_coworking: bool = False
 
 
 class Invitation(Record, frozen=True, tag="invitation"):

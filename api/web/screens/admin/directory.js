@@ -1,5 +1,5 @@
-// Form fields for the settings that decide how well members see each other: `directory` (who can be found in people
-// search) and `default_shown_to`. The registration screen and the setup guide use them.
+// Form fields for the settings that decide how well members see each other: whether they are one team, who can be
+// found in people search, and who sees where new members sit.
 
 import { choice } from "../../lib/dom.js";
 import { field, t } from "./common.js";
@@ -7,26 +7,24 @@ import { field, t } from "./common.js";
 export function directoryFields(settings) {
   const select = (name, values, text) => {
     const options = values.map((value) => [value, text(value)]);
-    const node = choice(options, settings[name], { name });
-    node.addEventListener("change", () => chosen.add(node));
-    return node;
+    return choice(options, settings[name], { name });
   };
-  const chosen = new Set();
+  const kind = select("organisation_kind", ["office", "coworking"], (value) => t(`setup.kind.${value}`));
   const directory = select("directory", ["everyone", "known"], (value) => t(`directory.${value}`));
   const shown = select("default_shown_to", ["nobody", "groups", "everybody"], (value) =>
     t(`shownTo.${value}`),
   );
   return {
-    /** Preselect the values for open registration or for an invited office, unless the administrator has chosen. */
-    suggest(isOpen) {
-      if (!chosen.has(directory)) directory.value = isOpen ? "known" : "everyone";
-      // A new office has no groups, so it is one team. With "groups", nobody would see anybody.
-      if (!chosen.has(shown)) shown.value = isOpen ? "nobody" : "everybody";
-    },
     nodes: [
+      field(t("setup.kind"), kind, t("organisationKindHint")),
       field(t("directory"), directory, t("directoryHint")),
       field(t("shownTo"), shown, t("shownToHint")),
     ],
-    read: () => ({ directory: directory.value, default_shown_to: shown.value }),
+    read: () => ({
+      // A node of an earlier release has no such setting, and would refuse it.
+      organisation_kind: settings.organisation_kind && kind.value,
+      directory: directory.value,
+      default_shown_to: shown.value,
+    }),
   };
 }

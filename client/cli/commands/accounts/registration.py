@@ -50,6 +50,7 @@ _WHO = {
     type=click.Choice(["nobody", "groups", "everybody"]),
     help="Who sees where new members sit, until they choose.",
 )
+@click.option("--kind", type=click.Choice(["office", "coworking"]), help="A coworking's members are no team.")
 @context.writing
 def registration(
     who: str | None,
@@ -60,6 +61,7 @@ def registration(
     proof_bits: int | None,
     lapse_days: int | None,
     default_shown_to: str | None,
+    kind: str | None,
 ) -> None:
     """Show or set who can register.
 
@@ -73,9 +75,8 @@ def registration(
       deskraft registration domain --domain example.org
       deskraft registration open --confirm-by-mail
     """  # fmt: skip
-    if not domains and {who, confirm_by_mail, per_network, proof_bits, lapse_days, default_shown_to} == {
-        None
-    }:
+    changes = {who, confirm_by_mail, per_network, proof_bits, lapse_days, default_shown_to, kind}
+    if not domains and changes == {None}:
         options: AuthOptions = context.run(lambda client: client.auth_options())
         confirmed = " They confirm their mail address first." if options.invitation_by_mail else ""
         context.show(options, _WHO.get(options.registration, options.registration) + confirmed)
@@ -90,6 +91,7 @@ def registration(
             proof_of_work_bits=proof_bits,
             lapse_days=lapse_days,
             default_shown_to=default_shown_to,
+            organisation_kind=kind,
         )
 
     settings = context.run(work, explain=hints.advise)
@@ -102,6 +104,8 @@ def registration(
     details += "".join(text.format(value) for text, value in numbers.items() if value)
     if settings.default_shown_to != "nobody":
         details += f" Who sees where new members sit: {settings.default_shown_to}."
+    if settings.organisation_kind == "coworking":
+        details += " This is a coworking."
     context.show(settings, _WHO.get(settings.registration, settings.registration) + details)
 
 

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 def limit(who: str, space_id: str, as_others: bool, **limits: int | bool | None) -> None:
     """Set individual booking limits for WHO in SPACE.
 
-    These limits replace the group's and the space's limits, so WHO books without passes unless you give --passes-required.
+    These limits replace the group's and the space's limits, so WHO books desks and rooms without passes unless you give
+    --passes-required.
 
     \b
     Examples:

@@ -15,6 +15,7 @@ import { href, readSpace, seatsText, t } from "../common.js";
 import { readSettings } from "../organisation.js";
 import { draftOf, newDraft } from "../space_fields.js";
 import { checklistCard, hasPlan, readProgress } from "./checklist.js";
+import { worded } from "./kinds.js";
 import { STEPS } from "./steps.js";
 
 const NAMES = Object.keys(STEPS);
@@ -24,10 +25,10 @@ const FINISHED = "done";
  * Return whether a step is complete; a skipped step is not. Before the space exists, a step counts as complete once the
  * user has passed it.
  */
-function isDone({ held, setup, hasRules }, name, isPassed) {
+function isDone({ held, setup, rulesKind }, name, isPassed) {
   if (!held) return isPassed;
   if (name === "plan") return hasPlan(held.space);
-  if (name === "rules") return Boolean(hasRules) || Object.values(held.space.policy).some(Boolean);
+  if (name === "rules") return Boolean(rulesKind) || Object.values(held.space.policy).some(Boolean);
   return name !== "people" || setup.has_members;
 }
 
@@ -83,8 +84,8 @@ function stepCard(guide, at, step, move) {
       "header",
       {},
       el("p", { class: "setup-count", text: t("setup.stepOf", { number: at + 1, all: NAMES.length }) }),
-      el("h1", { tabindex: -1, text: t(`step.${name}.title`) }),
-      el("p", { class: "setup-lead", text: t(`step.${name}.lead`) }),
+      el("h1", { tabindex: -1, text: worded(guide.settings, `step.${name}.title`) }),
+      el("p", { class: "setup-lead", text: worded(guide.settings, `step.${name}.lead`) }),
     ),
     shape,
     step.node,
@@ -92,20 +93,21 @@ function stepCard(guide, at, step, move) {
   );
 }
 
-async function finished({ held }) {
-  const { id, name, seats } = held.space;
+async function finished({ held, settings }) {
+  const { id, name, seats, policy } = held.space;
   return [
     el(
       "section",
       { class: "card setup-done", data: { step: FINISHED } },
       el("span", { class: "setup-mark" }, icon("check")),
-      el("h1", { tabindex: -1, text: t("setup.ready") }),
+      el("h1", { tabindex: -1, text: worded(settings, "setup.ready") }),
       el("p", { class: "setup-lead", text: `${name} · ${seatsText(seats)}` }),
       el(
         "div",
         { class: "row" },
         linkButton(translate("mine.book"), hash("book", { space: id }), "main"),
-        linkButton(t("setup.openSettings"), href("space", { id })),
+        policy.passes_required && linkButton(translate("passes.grant"), hash("desk/passes")),
+        linkButton(worded(settings, "setup.openSettings"), href("space", { id })),
         linkButton(t("setup.openPeople"), href("people")),
       ),
     ),

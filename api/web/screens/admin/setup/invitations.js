@@ -1,5 +1,6 @@
 // The last step of the first-run guide: a staff list, and links that invite members and front desk staff.
 
+import { SITE } from "../../../lib/base_path.js";
 import { confirmDialog } from "../../../lib/dialog.js";
 import { el, fill, icon } from "../../../lib/dom.js";
 import { apiLanguage, translate } from "../../../lib/i18n.js";
@@ -9,6 +10,7 @@ import { copyField, t } from "../common.js";
 import { MAX_INVITATION_USES } from "../facts.js";
 import { importForm } from "../import_form.js";
 import { invite } from "../invitations.js";
+import { isCoworking, worded } from "./kinds.js";
 
 const DAYS_VALID = 14;
 
@@ -49,7 +51,24 @@ function invitation(links, kind, drawing, terms) {
   );
 }
 
+/** Build the section with the site's address, at which anyone can register. */
+const siteLink = () =>
+  el(
+    "section",
+    { class: "setup-invite", data: { invite: "site" } },
+    icon("users"),
+    el(
+      "div",
+      {},
+      el("h2", { text: t("setup.invite.members") }),
+      el("p", { class: "note", text: t("setup.invite.site.hint") }),
+      el("div", { class: "setup-link" }, copyField(t("setup.invite.members"), SITE)),
+    ),
+  );
+
 export function invitations(guide) {
+  const { settings } = guide;
+  const isPublic = isCoworking(settings) && settings.registration === "open";
   const { id, seats } = guide.held.space;
   guide.links ??= { members: [], staff: [] };
   // Allow about three members per seat, because desks are shared.
@@ -59,20 +78,21 @@ export function invitations(guide) {
     node: el(
       "div",
       { class: "stack" },
+      isPublic && siteLink(),
       el(
         "section",
         { class: "setup-invite", data: { invite: "list" } },
         icon("list"),
-        el("div", {}, el("h2", { text: t("newcomers.import") }), list),
+        el("div", {}, el("h2", { text: worded(settings, "newcomers.import") }), list),
       ),
-      invitation(guide.links, "members", "users", { uses }),
+      !isPublic && invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
       el("div", {}, button(t("setup.inviteOther"), invite)),
     ),
     async save() {
       const pending = list.querySelector("[data-act=import]");
       pending?.scrollIntoView({ block: "center" });
-      return !pending || confirmDialog(t("setup.notImported"), { confirm: t("setup.finish") });
+      return !pending || confirmDialog(worded(settings, "setup.notImported"), { confirm: t("setup.finish") });
     },
   };
 }

@@ -5,27 +5,16 @@
 // - `save()`: stores the answers, and resolves with a truthy value to advance to the next step.
 // - `close()`: releases the step's resources.
 
-import { el, find } from "../../../lib/dom.js";
 import { api } from "../../../lib/requests.js";
 import { rename, user } from "../../../lib/session.js";
-import { change, changedOf, field, fieldset, fullNameInput, readSpace, t, whenChanged } from "../common.js";
-import { directoryFields } from "../directory.js";
-import { limitFields } from "../limits.js";
+import { change, field, fullNameInput, readSpace, t } from "../common.js";
 import { organisationFields } from "../organisation.js";
 import { matchSeats, placeFields, typedOf } from "../places.js";
 import { planEditor } from "../plan.js";
-import { domainsField } from "../registration.js";
 import { createSpace, hoursFields, nameFields, reviseSpace } from "../space_fields.js";
 import { invitations } from "./invitations.js";
-
-const SETTINGS = "/api/v1/admin/settings";
-/**
- * Default limits. They stop one member from booking up the office, but still allow a desk and a meeting room at the
- * same time.
- */
-const FIRST_LIMITS = { horizon_days: 30, live_bookings: 30 };
-/** Rooms can be booked further ahead than desks, because a standing meeting runs for months. */
-const ROOM_HORIZON_DAYS = 365;
+import { DEFAULTS, kindField, kindOf, PRIVATE } from "./kinds.js";
+import { rules, saveSettings } from "./rules.js";
 
 const answers = (makeFields) => (guide) => {
   const part = makeFields(guide.draft);
@@ -39,7 +28,19 @@ const answers = (makeFields) => (guide) => {
   };
 };
 
-function office(guide) {
+/** Store whether this is an office or a coworking, and suggest its weekdays for a space that is not created yet. */
+async function saveKind(guide, kind) {
+  if (kind !== kindOf(guide.settings)) {
+    // An earlier answer of "office" may have opened the directory. A cluster with members keeps its settings.
+    const privacy = kind === "coworking" && !guide.setup.has_members && PRIVATE;
+    await saveSettings(guide.settings, { organisation_kind: kind, ...privacy });
+  }
+  if (!guide.held && kind !== guide.daysKind) guide.draft.days = DEFAULTS[kind].days;
+  guide.daysKind = kind;
+}
+
+function welcome(guide) {
+  const kind = kindField(guide.settings);
   const space = answers(nameFields)(guide);
   const organisation = organisationFields(guide.settings);
   const before = user().display_name ?? "";
@@ -47,6 +48,7 @@ function office(guide) {
   return {
     ...space,
     fields: [
+      kind.node,
       field(t("setup.yourName"), manager, t("setup.yourNameHint")),
       ...space.fields,
       ...organisation.nodes,
@@ -57,6 +59,7 @@ function office(guide) {
         // Renewing the session would redraw the guide and lose its answers, so update the user in place.
         rename((await api.get("/api/v1/me")).display_name);
       }
+      await saveKind(guide, kind.read());
       await organisation.save();
       return space.save();
     },
@@ -103,85 +106,8 @@ function plan({ held }) {
   return { node: editor.node, save: () => !editor.isDirty() || editor.save(), close: () => editor.close() };
 }
 
-function registrationFields(settings, chosen, hasMail) {
-  const domains = domainsField(settings.mail_domains, true);
-  const options = [...new Set(["invitation", "domain", "open", chosen])].map((value) => {
-    const disabled = value === "domain" && !hasMail;
-    return el(
-      "label",
-      { class: "setup-option" },
-      el("input", { type: "radio", name: "registration", value, checked: value === chosen, disabled }),
-      el(
-        "span",
-        {},
-        el("b", { text: t(`registration.${value}`) }),
-        el("small", { text: t(disabled ? "setup.needsMail" : `setup.who.${value}.hint`) }),
-      ),
-    );
-  });
-  const node = el(
-    "fieldset",
-    { class: "setup-options" },
-    el("legend", { text: t("whoRegisters") }),
-    options,
-    domains.node,
-  );
-  const mode = () => find(node, ":checked").value;
-  const update = () => {
-    domains.node.hidden = domains.input.disabled = mode() !== "domain";
-  };
-  whenChanged([node], update);
-
-  return {
-    node,
-    read: () => ({ registration: mode(), ...(mode() === "domain" && { mail_domains: domains.read() }) }),
-  };
-}
-
-function rules(guide) {
-  const { held, setup, settings } = guide;
-  // Default limits are suggested only for a space without limits, and invitation-only registration only while the
-  // cluster also has no members.
-  const isFirst = !guide.hasRules && !Object.values(held.space.policy).some(Boolean);
-  const isUndecided = isFirst && !setup.has_members && settings.registration === "open";
-  const who = registrationFields(
-    settings,
-    isUndecided ? "invitation" : settings.registration,
-    setup.has_mail,
-  );
-  const directory = directoryFields(settings);
-  if (isFirst && !setup.has_members) {
-    // Colleagues need to find each other for meetings, but strangers who register themselves must not.
-    const suggest = () => directory.suggest(who.read().registration === "open");
-    whenChanged([who.node], suggest);
-  }
-  const limits = limitFields(isFirst ? FIRST_LIMITS : held.space.policy, { ofSpace: true });
-  // Rooms have a separate policy. Without a limit in it, rooms could be booked years ahead.
-  guide.limitsRooms ||=
-    isFirst &&
-    held.space.seats.some((seat) => seat.kind === "room") &&
-    !Object.values(held.space.room_policy ?? {}).some(Boolean);
-  return {
-    fields: [
-      who.node,
-      ...directory.nodes,
-      fieldset(t("setup.limits"), limits.common, limits.rare),
-      guide.limitsRooms && el("p", { class: "note", text: t("setup.roomLimits") }),
-    ],
-    async save() {
-      const body = changedOf(settings, { ...who.read(), ...directory.read() });
-      if (Object.keys(body).length) Object.assign(settings, await api.patch(SETTINGS, body));
-      guide.hasRules = true;
-      const policy = limits.read();
-      const horizon_days = Math.max(ROOM_HORIZON_DAYS, policy.horizon_days ?? 0);
-      const ofRooms = guide.limitsRooms && { room_policy: { horizon_days } };
-      return change(held, { body: { policy, ...ofRooms }, title: t("save") });
-    },
-  };
-}
-
 export const STEPS = {
-  name: office,
+  name: welcome,
   hours: answers(hoursFields),
   desks,
   plan,
