@@ -5,6 +5,7 @@ import io
 import openpyxl
 
 from deskraft.wire.people_report import UsageView
+from deskraft.wire.spaces import WEEKDAYS
 from tests.api.conftest import expect_problem
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_passes import office
@@ -49,6 +50,18 @@ async def test_rows_have_hours_net_charges_and_no_shows(office):
     assert await rows(office, 3, 4) == []
     assert await rows(office, 6, 6) == [("alice", {"desk_hours": 1, "charged_days": 1})]
     assert await rows(office, more="&space_id=berlin") == []
+
+
+async def test_hours_and_charges_of_a_night_are_split_at_local_midnight(office):
+    always = {day: {"opens": "00:00", "closes": "24:00"} for day in WEEKDAYS}
+    await office.set(hours=always, policy={"desks_by_hour": True})
+    await office.grant(10, unit="desk_hour")
+    night = await office.book(5, 22, slots=5)
+    assert await rows(office, 1, 5) == [("alice", {"desk_hours": 2, "charged_desk_hours": 2})]
+    assert await rows(office, 6, 9) == [("alice", {"desk_hours": 3, "charged_desk_hours": 3})]
+    await office.post(night + "/move", {"date": office.day(7), "time": "10:00"}, office.alice)
+    assert await rows(office, 1, 5) == []
+    assert await rows(office, 6, 9) == [("alice", {"desk_hours": 5, "charged_desk_hours": 5})]
 
 
 async def test_erased_members_and_guests_without_names_share_one_row(office):

@@ -80,8 +80,7 @@ async def test_front_desk_shows_pass_cost_for_selected_member(node: Node, open_p
     await expect(page.locator("[data-cost]")).to_have_text("Costs 1 desk day. Balance: 2 desk days.")
     await page.locator("dialog [name=who]").fill("bob")
     await expect(page.locator("[data-cost]")).to_contain_text("Not enough passes")
-    await submit(page)
-    await expect(page.locator("dialog[open]")).to_contain_text("have enough passes")
+    await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
 
 
 async def test_move_dialog_offers_only_times_covered_by_passes(node: Node, open_page: OpenPage) -> None:

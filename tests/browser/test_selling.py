@@ -2,15 +2,92 @@
 
 import openpyxl
 
+from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
-from tests.browser.owners import MONDAY, booked
+from tests.browser.booking import open_day
+from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import show
 from tests.browser.test_admin_maintenance import page
+from tests.browser.test_desk_plans import desk, places, submit
 from tests.browser.test_passes import require_passes
 
 __all__ = ["page"]
+
+
+async def sell_hours(node):
+    """Make the space charge desks by the hour, and return the token of Alice, who has no passes."""
+    body = {"policy": {"passes_required": True, "desks_by_hour": True}, "contact": "<i>Room 1"}
+    await good(await node.patch(HQ, body, await node.admin()))
+    return await node.user()
+
+
+async def sale_to_alice(node, open_page):
+    page = await desk(node, open_page, language="en")
+    await page.get_by_role("button", name="New booking").click()
+    await page.locator("dialog [name=who]").fill("alice")
+    await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
+    return page
+
+
+async def balance_of(node, token):
+    (balance,) = (await good(await node.get("/api/v1/me/passes", token)))["balances"]
+    return balance["granted"], balance["balance"], balance["plan"] and balance["plan"]["amount"]
+
+
+async def test_front_desk_sells_a_plan_and_books_in_one_dialog(node, open_page):
+    alice = await sell_hours(node)
+    page = await sale_to_alice(node, open_page)
+    amount = page.locator("dialog [name=amount]")
+    await expect(amount).to_have_value("1")
+    await assert_accessible(page)
+    await amount.fill("0.5")
+    await submit(page)
+    await expect(page.locator("dialog")).to_contain_text("Sell at least")
+    await amount.fill("40")
+    await page.locator("dialog [name=monthly]").check()
+    await submit(page)
+    await expect(page.locator("#toasts")).to_contain_text("Sold to alice")
+    assert await balance_of(node, alice) == (40, 39, 40)
+
+
+async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_page):
+    alice = await sell_hours(node)
+    page = await sale_to_alice(node, open_page)
+    await page.locator("dialog [name=seat]").select_option("A1")
+    await page.locator("dialog [name=amount]").fill("10")
+    await booked(node, await node.admin(), "A1", MONDAY, 8, 1)
+    await submit(page)
+    await expect(page.locator("[data-sold]")).to_contain_text("Sold to alice")
+    await expect(page.locator("dialog")).to_contain_text("taken")
+    await page.locator("dialog [name=seat]").select_option("A2")
+    await page.locator("dialog").get_by_role("button", name="Book", exact=True).click()
+    await expect(page.locator("dialog")).to_have_count(0)
+    assert await balance_of(node, alice) == (10, 9, None)
+    assert await places(node, alice) == [("A2", "confirmed")]
+
+
+async def test_second_plan_is_not_sold_and_a_colleagues_grant_ends_the_offer(node, open_page):
+    alice, admin = await sell_hours(node), await node.admin()
+    grant = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 0.5}
+    await called(node, admin, "/api/v1/admin/passes", grant | {"repeat": "monthly"})
+    page = await sale_to_alice(node, open_page)
+    await page.locator("dialog [name=monthly]").check()
+    await submit(page)
+    await expect(page.locator("dialog")).to_contain_text("already has a monthly plan")
+    await called(node, admin, "/api/v1/admin/passes", grant)
+    await expect(page.locator(".desk-sale")).to_be_hidden()
+    assert await balance_of(node, alice) == (1, 1, 0.5)
+
+
+async def test_member_without_hours_reads_how_to_reach_the_front_desk(node, open_page):
+    await sell_hours(node)
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await page.get_by_role("link", name="My passes").click()
+    await expect(page.locator(".passes")).to_contain_text("Front desk: <i>Room 1")
+    await open_day(page, "hq", MONDAY)
+    await expect(page.locator("main")).to_contain_text("Front desk: <i>Room 1")
 
 
 async def test_balance_follows_a_booking_and_months_end_lists_it(node, page, tmp_path):

@@ -98,9 +98,9 @@ async def _named_people(state: State, tally: PeopleTally) -> dict[int, _Person]:
 
 def _view(usage: Usage) -> UsageView:
     return UsageView(
-        desk_hours=in_units("room_hour", usage.desk_minutes),
+        desk_hours=in_units("desk_hour", usage.desk_minutes),
         room_hours=in_units("room_hour", usage.room_minutes),
-        charged_desk_hours=in_units("room_hour", usage.charged["desk_hour"]),
+        charged_desk_hours=in_units("desk_hour", usage.charged["desk_hour"]),
         charged_room_hours=in_units("room_hour", usage.charged["room_hour"]),
         charged_days=usage.charged["day"],
         no_shows=usage.no_shows,

@@ -151,9 +151,14 @@ export async function form({
   return answer;
 }
 
+const submitButton = (node) => node.closest("form")?.querySelector(".admin-send > :last-child");
+
+/** Change the text of the submit button of the open `form` that contains `node`. */
+export const labelSending = (node, text) => submitButton(node)?.replaceChildren(text);
+
 /** Enable or disable the submit button of the open `form` that contains `node`. */
 export function allowSending(node, isAllowed) {
-  const submit = node.closest("form")?.querySelector(".admin-send > :last-child");
+  const submit = submitButton(node);
   if (submit) submit.disabled = !isAllowed;
 }
 

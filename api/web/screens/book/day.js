@@ -104,11 +104,13 @@ export class Day {
    */
   refusal(first, last, row = -1) {
     const { refusals, maxMinutes } = this.rows[row]?.seat.capacity ? this.ofRooms : this;
+    const { contact } = this.space;
     for (let column = first; column <= last; column += 1) {
       const found = refusals[column];
-      if (found && (column === first || REFUSALS_OF_LATER_SLOTS.includes(found.code))) return found;
+      if (found && (column === first || REFUSALS_OF_LATER_SLOTS.includes(found.code)))
+        return { ...found, contact };
     }
-    if (this.noPass.has(this.rows[row]?.seat.id)) return { code: "no-pass" };
+    if (this.noPass.has(this.rows[row]?.seat.id)) return { code: "no-pass", contact };
     const isTooLong = (last - first + 1) * this.space.slot_minutes > maxMinutes;
     return isTooLong ? { maxMinutes } : null;
   }

@@ -57,7 +57,7 @@ function openPlace(place) {
 }
 
 function refusedLine(bar, item) {
-  const text = `× ${bar.when(item, true)}: ${violationText(item)}`;
+  const text = `× ${bar.when(item, true)}: ${violationText({ ...item, contact: bar.screen.space.contact })}`;
   const buttons = item.alternatives.map((place) => button(bar.what(place, true), () => openPlace(place)));
   const options = buttons.length > 0 && el("div", { class: "book-options" }, buttons);
   return el("li", { "data-state": "taken" }, el("span", { text }), options);

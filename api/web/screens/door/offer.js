@@ -32,8 +32,10 @@ export class SeatOffer {
       this.draw();
     });
     this.button = button("", () => this.book(), "main", { data: { act: "take" } });
-    this.cost = costLine(space.id, () => {
-      this.button.disabled = true;
+    this.cost = costLine(space.id, {
+      onUnaffordable: () => {
+        this.button.disabled = true;
+      },
     });
     this.summary = summaryLines(this.cost);
     this.node = el("div", { class: "stack" }, this.time.node, this.summary.node, this.button);

@@ -155,7 +155,9 @@ function refusalAt(form, first, last) {
   const row = day.rowOf.get(booking.seat_id);
   if (isRepeated(form)) return day.refusalOfTime(first, last, row);
   const time = { starts_at: day.slots[first].starts_at, ends_at: day.slots[last].ends_at };
-  return mayMove(booking, time) ? day.refusal(first, last, row) : { code: "too-late-to-cancel" };
+  return mayMove(booking, time)
+    ? day.refusal(first, last, row)
+    : { code: "too-late-to-cancel", contact: day.space.contact };
 }
 
 function drawChoices(form) {
@@ -201,7 +203,7 @@ function otherSeatText(form) {
   if (seat?.id === seatId) return "";
   const refusal = refusalAt(form, hours.first, hours.last);
   if (refusal) return reasonOf(refusal);
-  if (form.unpayable.has(seatId)) return reasonOf({ code: "no-pass" });
+  if (form.unpayable.has(seatId)) return reasonOf({ code: "no-pass", contact: space.contact });
   if (!seat) return translate("time.noneFree");
   return translate("book.other-desk", { reason: unavailableText(day, seatId, hours), seat: seat.label });
 }

@@ -7,7 +7,7 @@ import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
 import { api, seriesPath } from "../../lib/requests.js";
-import { labelOf } from "../../lib/spaces.js";
+import { labelOf, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { refusalText, toast } from "../../lib/ui.js";
 import { field, form } from "../admin/forms.js";
@@ -34,7 +34,11 @@ function dateRow(item, before, spaceId) {
   const reason =
     item.code === "seat-taken"
       ? translate("series.taken")
-      : refusalText(item.code, { ...item, limit: item.limit ?? undefined });
+      : refusalText(item.code, {
+          ...item,
+          contact: spaceOf(spaceId)?.contact,
+          limit: item.limit ?? undefined,
+        });
   const node = el(
     "li",
     { data: { date: item.date, state: isFree ? "free" : "taken" } },

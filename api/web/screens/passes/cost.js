@@ -80,10 +80,10 @@ export const isWithin = (booking, first, last) =>
 
 /**
  * Build the line that shows a booking's cost, or return null if the space requires no passes. `update({seat_id,
- * starts_at, slots, user_id, booking_id}, repeats)` fetches and shows the cost. `onUnaffordable` is called
- * if the passes do not cover it.
+ * starts_at, slots, user_id, booking_id}, repeats)` fetches and shows the cost. `onCost(cost, place)` is
+ * then called, with a falsy cost if none is known, and `onUnaffordable` too if the passes do not cover it.
  */
-export function costLine(spaceId, onUnaffordable = () => {}) {
+export function costLine(spaceId, { onCost = (_cost, _place) => {}, onUnaffordable = () => {} } = {}) {
   const space = spaceOf(spaceId);
   if (!user() || !space || !requiresPasses(space)) return null;
   const node = el("p", { class: "book-note", data: { cost: "passes" }, role: "status", text: "\u00a0" });
@@ -97,6 +97,7 @@ export function costLine(spaceId, onUnaffordable = () => {}) {
     node.textContent = cost ? costText(cost, repeats) : "\u00a0";
     if (cost && !cost.affordable && !place.user_id) node.append(contactText(space));
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
+    onCost(cost, place);
     if (cost && !cost.affordable) onUnaffordable();
   }
   return { node, update };

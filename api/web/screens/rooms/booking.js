@@ -50,7 +50,7 @@ export async function bookRoom(day, row, first, last) {
   const { space_id, seat_id, starts_at, slots, here } = place;
   const title = titleField();
   const people = attendeeField(seat.capacity, [], () => owner?.id() ?? user().id);
-  const cost = costLine(day.space.id, () => allowSending(title.node, false));
+  const cost = costLine(day.space.id, { onUnaffordable: () => allowSending(title.node, false) });
   const summary = summaryLines(cost);
   const rules = rulesOn(dateOf(day.slots[first].starts_at)).map(({ rrule, name }) => [rrule, name]);
   const repeat = choice([["", translate("rooms.once")], ...rules], "", { name: "repeat" });

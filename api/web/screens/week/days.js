@@ -7,7 +7,7 @@ import { translate } from "../../lib/i18n.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { hash } from "../../lib/route.js";
 import { nameOf } from "../../lib/session.js";
-import { labelOf, spaceName } from "../../lib/spaces.js";
+import { labelOf, spaceName, spaceOf } from "../../lib/spaces.js";
 import { dayName, daysAfter, hoursName, today } from "../../lib/time.js";
 import { button, refusalText } from "../../lib/ui.js";
 import { face } from "../book/faces.js";
@@ -202,8 +202,12 @@ function refusalParts(week, day) {
   const { time, refusal } = day;
   if (day.waiting) return { remark: translate("book.waiting"), notes: [] };
   if (!refusal) return { remark: translate("week.otherHours"), notes: [] };
+  const contact = spaceOf(week.spaceId)?.contact;
   if (refusal.code !== "seat-taken")
-    return { remark: refusalText(refusal.code, { ...refusal, next_start: null, until: null }), notes: [] };
+    return {
+      remark: refusalText(refusal.code, { ...refusal, contact, next_start: null, until: null }),
+      notes: [],
+    };
   const buttons = dayButton(day, translate("week.wait"), () => week.wait(day));
   const cost = waitlistCostText({ space_id: week.spaceId });
   return { time, remark: translate("week.full"), notes: [note([cost])], buttons };

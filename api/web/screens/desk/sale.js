@@ -1,0 +1,80 @@
+// The part of the front desk's booking dialog that sells passes to a member whose balance is too low.
+//
+// The sale and the booking are two requests. A sale stands even if the booking is then refused, because the member has
+// paid; the dialog says so, and does not sell again.
+
+import { newKey } from "../../lib/api.js";
+import { ValidationError } from "../../lib/components.js";
+import { el, fill, find } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { amountText } from "../../lib/pass_amounts.js";
+import { api } from "../../lib/requests.js";
+import { nameOf } from "../../lib/session.js";
+import { dateOf } from "../../lib/time.js";
+import { grantFields } from "../passes/grant_fields.js";
+
+const PASSES = "/api/v1/admin/passes";
+
+/** Return the least amount that makes a cost affordable. Hours are sold in quarters. */
+const shortfallOf = ({ amount, balance }) => Math.ceil(Math.round((amount - balance) * 60) / 15) / 4;
+
+async function hasPlan(userId, unit) {
+  const { items } = await api.get(PASSES, { user_id: userId });
+  return items.some((balance) => balance.unit === unit && balance.plan);
+}
+
+export class Sale {
+  fieldset = el("fieldset", { class: "desk-sale", hidden: true });
+  receipt = el("p", { role: "status", data: { sold: "" }, hidden: true });
+  /** @type {any} The member, unit, shortfall and fields of the sale on offer, or null. */
+  offer = null;
+  /** @type {{text: string, key: string} | null} The last grant that was not confirmed. Its retry has the same key. */
+  attempt = null;
+
+  /** Offer a sale to this member if `cost` is beyond her balance, and withdraw the offer otherwise. */
+  update(cost, userId) {
+    if (!cost && this.offer?.userId === userId) return; // Keep what was typed while no desk is chosen.
+    if (!cost || cost.affordable) return this.withdraw();
+    const { unit } = cost;
+    const shortfall = shortfallOf(cost);
+    if (this.offer?.userId !== userId || this.offer.unit !== unit) {
+      this.offer = { userId, unit, shortfall, fields: grantFields({ unit, amount: shortfall }) };
+      fill(this.fieldset, el("legend", { text: translate("desk.sale") }), this.offer.fields.nodes);
+      find(this.fieldset, "[name=unit]").disabled = true;
+      this.fieldset.hidden = false;
+    }
+    // The suggested amount follows the hours, but an amount that staff have typed stays.
+    const amount = find(this.fieldset, "[name=amount]");
+    if (amount.valueAsNumber === this.offer.shortfall) amount.value = shortfall;
+    this.offer.shortfall = shortfall;
+  }
+
+  withdraw() {
+    this.offer = null;
+    fill(this.fieldset).hidden = true;
+  }
+
+  /** Grant the passes on offer to `person`, if any. Throws a ValidationError if they would not pay for `place`. */
+  async complete(person, place) {
+    if (!this.offer || this.offer.userId !== person.id) return;
+    const { unit, shortfall, fields } = this.offer;
+    const body = { ...fields.read(), user_id: person.id };
+    if (body.amount < shortfall)
+      throw new ValidationError(translate("desk.sale.tooFew", { amount: amountText(shortfall, unit) }));
+    if (body.valid_until < dateOf(place.starts_at))
+      throw new ValidationError(translate("desk.sale.tooShort"));
+    const text = JSON.stringify(body);
+    if (this.attempt?.text !== text) {
+      // A second plan would grant nothing before the next renewal.
+      if (body.repeat && (await hasPlan(person.id, unit)))
+        throw new ValidationError(translate("desk.sale.hasPlan"));
+      this.attempt = { text, key: newKey() };
+    }
+    await api.post(PASSES, body, { key: this.attempt.key });
+    this.attempt = null;
+    this.withdraw();
+    const sold = { name: nameOf(person), amount: amountText(body.amount, unit) };
+    this.receipt.textContent = translate(body.repeat ? "desk.sale.soldPlan" : "desk.sale.sold", sold);
+    this.receipt.hidden = false;
+  }
+}
