@@ -60,7 +60,7 @@ async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_pa
     await booked(node, await node.admin(), "A1", MONDAY, 8, 1)
     await submit(page)
     await expect(page.locator("[data-sold]")).to_contain_text("Sold to alice")
-    await expect(page.locator("dialog")).to_contain_text("taken")
+    await expect(page.locator("dialog")).to_contain_text("Someone else has just booked it")
     await page.locator("dialog [name=seat]").select_option("A2")
     await page.locator("dialog").get_by_role("button", name="Book", exact=True).click()
     await expect(page.locator("dialog")).to_have_count(0)
@@ -79,6 +79,14 @@ async def test_second_plan_is_not_sold_and_a_colleagues_grant_ends_the_offer(nod
     await called(node, admin, "/api/v1/admin/passes", grant)
     await expect(page.locator(".desk-sale")).to_be_hidden()
     assert await balance_of(node, alice) == (1, 1, 0.5)
+
+
+async def test_walk_in_just_before_the_hour_does_not_pay_for_the_hour_that_ends(node, open_page):
+    node.replica.set_clock(f"{MONDAY}T14:55:00+03:00")
+    await sell_hours(node)
+    page = await sale_to_alice(node, open_page)
+    await expect(page.locator("dialog .book-summary")).to_contain_text("15:00–16:00")
+    await expect(page.locator("dialog [name=amount]")).to_have_value("1")
 
 
 async def test_member_without_hours_reads_how_to_reach_the_front_desk(node, open_page):

@@ -129,14 +129,14 @@ export function contactField(value = "") {
 }
 
 /** Build the fields for a space's name, address, contact and time zone. */
-export function nameFields(draft) {
+export function nameFields(draft, { autofocus = true } = {}) {
   const name = el("input", {
     name: "name",
     value: draft.name,
     required: true,
     maxlength: 100,
     pattern: ".*\\S.*",
-    autofocus: true,
+    autofocus,
     autocomplete: "organization",
     placeholder: t("setup.nameExample"),
   });

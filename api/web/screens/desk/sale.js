@@ -38,9 +38,13 @@ export class Sale {
     const { unit } = cost;
     const shortfall = shortfallOf(cost);
     if (this.offer?.userId !== userId || this.offer.unit !== unit) {
-      this.offer = { userId, unit, shortfall, fields: grantFields({ unit, amount: shortfall }) };
+      this.offer = {
+        userId,
+        unit,
+        shortfall,
+        fields: grantFields({ unit, amount: shortfall, isBrief: true }),
+      };
       fill(this.fieldset, el("legend", { text: translate("desk.sale") }), this.offer.fields.nodes);
-      find(this.fieldset, "[name=unit]").disabled = true;
       this.fieldset.hidden = false;
     }
     // The suggested amount follows the hours, but an amount that staff have typed stays.

@@ -6,7 +6,7 @@ import { PASS_UNITS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { dateInput } from "../../lib/pickers.js";
-import { check, field, textInput } from "../admin/forms.js";
+import { check, field, folded, textInput } from "../admin/forms.js";
 
 export const amountInput = () =>
   el("input", { type: "number", name: "amount", required: true, min: 0, max: 100_000, step: "any" });
@@ -18,7 +18,10 @@ export function amountOf(input, unit) {
   return amount;
 }
 
-/** Build the fields, starting from `preset.unit` and `preset.amount`. `read()` returns the grant's body without its holder. */
+/**
+ * Build the fields, starting from `preset.unit` and `preset.amount`. With `preset.isBrief`, the unit is fixed and the
+ * optional fields are folded. `read()` returns the grant's body without its holder.
+ */
 export function grantFields(preset) {
   const units = PASS_UNITS.map((name) => [name, translate(`passes.unit.${name}`)]);
   const unit = choice(units, preset.unit, { name: "unit" });
@@ -33,15 +36,24 @@ export function grantFields(preset) {
     validity.hidden = monthly.checked;
     monthlyHint.hidden = !monthly.checked;
   });
-  const quantity = [field(translate("passes.amount"), amount), field(translate("passes.what"), unit)];
+  const plan = check(translate("passes.monthly"), monthly);
+  const details = [
+    monthlyHint,
+    validity,
+    field(translate("passes.note"), reason, translate("passes.reasonHint")),
+  ];
+  const pair = (...fields) => el("div", { class: "passes-fields" }, fields);
   return {
-    nodes: [
-      el("div", { class: "passes-fields" }, quantity),
-      check(translate("passes.monthly"), monthly),
-      monthlyHint,
-      validity,
-      field(translate("passes.note"), reason, translate("passes.reasonHint")),
-    ],
+    nodes: preset.isBrief
+      ? [
+          pair(field(translate(`passes.unit.${preset.unit}`), amount), plan),
+          folded(translate("passes.details"), details),
+        ]
+      : [
+          pair(field(translate("passes.amount"), amount), field(translate("passes.what"), unit)),
+          plan,
+          details,
+        ],
     read: () => ({
       unit: unit.value,
       amount: amountOf(amount, unit.value),

@@ -106,7 +106,7 @@ async function finished({ held, settings }) {
         "div",
         { class: "row" },
         linkButton(translate("mine.book"), hash("book", { space: id }), "main"),
-        policy.passes_required && linkButton(translate("passes.grant"), hash("desk/passes")),
+        policy.passes_required && linkButton(translate("passes.title"), hash("desk/passes")),
         linkButton(worded(settings, "setup.openSettings"), href("space", { id })),
         linkButton(t("setup.openPeople"), href("people")),
       ),

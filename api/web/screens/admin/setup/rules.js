@@ -93,9 +93,9 @@ export function rules(guide) {
     isFirst && held.space.seats.some((seat) => seat.kind === "room") && !isSet(held.space.room_policy);
   return {
     fields: [
+      sale?.node,
       who.node,
       privacyNote,
-      sale?.node,
       fieldset(t("setup.limits"), limits.common, limits.rare),
       guide.limitsRooms && el("p", { class: "note", text: t("setup.roomLimits") }),
     ],

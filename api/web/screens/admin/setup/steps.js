@@ -41,7 +41,8 @@ async function saveKind(guide, kind) {
 
 function welcome(guide) {
   const kind = kindField(guide.settings);
-  const space = answers(nameFields)(guide);
+  // With the focus on the name, a phone would scroll past the first question.
+  const space = answers((draft) => nameFields(draft, { autofocus: false }))(guide);
   const organisation = organisationFields(guide.settings);
   const before = user().display_name ?? "";
   const manager = fullNameInput(before);
