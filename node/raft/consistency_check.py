@@ -12,8 +12,8 @@ for the same reason.
 A member that is still hashing when the next index is reached skips that check. A member that has restarted or installed a
 snapshot takes part from the next check on.
 
-**Limitations.** A wrong row is served until the next check, and a leader may send it to other members in a snapshot. If that
-corrupts a majority before any check runs, the correct members are treated as the corrupt ones.
+**Limitations.** A wrong row is served until the next check, and a leader may send it to other members in a snapshot. Such
+copies cannot outvote a correct member. But if every other member installs the row, none is left to detect it.
 """
 
 from __future__ import annotations
@@ -58,7 +58,17 @@ class ConsistencyCheck:
         self._rests_at, self._rests_since = 0, 0.0
         self._walking = 0  # Log index of the view that is being hashed; 0 if no check is running.
         self._view: FrozenState | None = None
+        self._copied_from: tuple[str, ...] = ()
         self.hashes = hashes
+
+    @property
+    def sources(self) -> tuple[str, ...]:
+        """The members of whose state this state is an unconfirmed copy; see `node.raft.digest_check`."""
+        return () if self.hashes.was_confirmed else self._copied_from
+
+    def loaded_copy(self, sources: tuple[str, ...]) -> None:
+        """Record the sources of the snapshot that the state was loaded from. Call this before the first check."""
+        self._copied_from = sources
 
     def applied(self, index: int) -> None:
         """Start a consistency check if one is due at `index`. Call this after applying each entry, before applying the next."""

@@ -105,6 +105,7 @@ class Heartbeat(_Message, frozen=True, tag=9):
     # True if the sender's free disk space is below its reserve; see `node.storage.disk_space`.
     disk_low: bool = False
     disk_free_mib: int = 0  # The sender's free disk space.
+    sources: tuple[str, ...] = ()  # The members of whose state the sender's is an unconfirmed copy.
 
 
 class ReadProbe(_Message, frozen=True, tag=10):
@@ -181,6 +182,7 @@ class SnapshotOffer(_Message, frozen=True, tag=16):
     name: str
     index: int
     size_bytes: int
+    sources: tuple[str, ...] = ()  # The members of whose state the snapshot is an unconfirmed copy.
 
 
 class SnapshotWant(_Message, frozen=True, tag=17):
@@ -245,7 +247,13 @@ _decoder = msgspec.msgpack.Decoder(Message)
 
 
 def encode(message: Message, version: int = versions.VERSION) -> bytes:
-    """Encode a message in the format of the given cluster version."""
+    """Encode a message in the format of the given cluster version.
+
+    `sources` are sent at every version, so that they also protect a cluster whose upgrade is held. Earlier releases ignore
+    additional fields at the end of a message.
+    """
+    if isinstance(message, Heartbeat | SnapshotOffer) and message.sources:
+        version = versions.VERSION
     return versions.encode(message, version)
 
 

@@ -337,11 +337,11 @@ def test_snapshot_install_waits_for_local_snapshot_to_abort() -> None:
         assert isinstance(bench.pipeline.advance(installing), pipeline.Pause)
     while work is not None:
         work = bench.pipeline.advance(writing, work.task() if isinstance(work, OnThread) else None)
-    assert isinstance(bench.pipeline.advance(installing), OnThread)
+    assert isinstance(bench.pipeline.advance(installing), pipeline.OnJournal)
     assert not [name for name in bench.disk.names() if name == f"{snapshot_files.snapshot_name(5)}.part"]
 
 
-@pytest.mark.parametrize("step", range(4))
+@pytest.mark.parametrize("step", range(5))
 def test_fail_stop_aborts_snapshot_install(step: int) -> None:
     """After a fail-stop at any step of the install, no further step runs."""
     bench = with_journal()
@@ -355,9 +355,9 @@ def test_fail_stop_aborts_snapshot_install(step: int) -> None:
         seen.append(bench.disk.image())
 
     bench.carry_out(stop)
-    assert len(seen) == min(step + 1, 3)
-    assert bench.stops == (["enough"] if step < 3 else [])
-    assert bench.pipeline.halted == (step < 3)
+    assert len(seen) == min(step + 1, 4)
+    assert bench.stops == (["enough"] if step < 4 else [])
+    assert bench.pipeline.halted == (step < 4)
 
 
 @pytest.mark.parametrize("where", ["send", "flush", "turned", "free_bytes"])

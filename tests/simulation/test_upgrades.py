@@ -28,15 +28,6 @@ def test_node_that_never_joined_is_removed_so_rules_version_can_be_raised() -> N
     World(1557272680, Settings(upgrades=True)).run()
 
 
-@pytest.mark.system
-def test_corrupt_leader_without_a_successor_is_restarted_and_then_detected() -> None:
-    """Both other voters need the snapshot that the simulator withholds, so neither can take over."""
-    world = World(1702552421, Settings(upgrades=True, fault_seconds=30.0))
-    world.run()
-    assert world.life.changes["restart done"] == 1
-    assert not world.life.has_bad_memory()
-
-
 @pytest.mark.parametrize("record", [AccountStatus, NewPerson])
 def test_fields_that_the_simulator_treats_as_new_come_last(record):
     """Otherwise the old format would shift the later fields, which no real release does."""

@@ -166,7 +166,7 @@ def broken_links_unnoticed(core: Core) -> None:
 
 def digests_not_compared(core: Core) -> None:
     """Disable the comparison of state digests between members."""
-    core.digests.record = lambda member_id, index, digest: None  # type: ignore[method-assign]
+    core.digests.record = lambda *_, **__: None  # type: ignore[method-assign]
 
 
 def outliers_lead(core: Core) -> None:

@@ -15,11 +15,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from msgspec.structs import replace
-
 from deskraft.node.errors import FailStopError, OtherProgramError, StorageError
 from deskraft.node.pipeline import OnJournal, OnThread, Pause, Pipeline, Sequence, Work
-from deskraft.node.raft import messages as m
 from deskraft.node.raft.admission import NoPlaceError
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Changed, CommandResult, Fail, ReadReady
@@ -41,7 +38,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 TICK_SECONDS = 0.06
-SPOILED_MS = 1  # The wrong `created_at_ms` value that simulated memory corruption writes.
+
 RESTART_SECONDS = 0.2  # The delay before restarting a member that crashed at a failpoint.
 
 
@@ -349,11 +346,6 @@ class SimNode(VirtualMember):
         return self.submitted
 
     def send(self, peer_id: str, payload: bytes) -> None:
-        if self.world.life.is_spoiled(self.node_id) and isinstance(m.decode(payload), m.SnapshotOffer):
-            # Do not let a corrupt leader send its snapshot: spreading the bad row would create a wrong majority, which
-            # `node.raft.consistency_check` cannot detect.
-            self.world.life.depose(self)
-            return
         if self._late:
             self._later(self._late, partial(self.world.send, self.node_id, peer_id, payload))
         else:
@@ -390,21 +382,13 @@ class SimNode(VirtualMember):
         if core.configuration_version != self._links_checked_at:
             self._links_checked_at = core.configuration_version
             self.world.network.members_changed(self.node_id)
-        if self.world.life.is_spoiled(self.node_id):
-            self._spoil_row(core.state)
+        self.world.bad_memory.turned(core)
         if self.disk.reported_low:
             self.low_at = self._timeline.now
         self.world.check(self)
         if (waiting := len(self.pipeline._gate)) > self.world.settings.limits.gate_turns + 1:
             raise ViolationError(f"{self.node_id} lets {waiting} turns pile up behind its disk")
         super().turned(applied)
-
-    @staticmethod
-    def _spoil_row(state: State) -> None:
-        """Corrupt a field that no command outcome depends on, so that only the full-state consistency check can detect it."""
-        user = state.accounts.users.get("admin")
-        if user is not None and user.created_at_ms != SPOILED_MS:
-            state.accounts.users[user.id] = replace(user, created_at_ms=SPOILED_MS)
 
     def installed(self) -> None:
         self.world.upgrades.opened(self)
@@ -421,7 +405,7 @@ class SimNode(VirtualMember):
         elif not (
             self._is_about_room(message)
             or self.world.archives.has_cause(message)
-            or (self.world.life.may_disagree and message.startswith("members disagree about the state"))
+            or (self.world.bad_memory.has_struck and message.startswith("members disagree about the state"))
         ):
             raise ViolationError(f"{self.node_id} raises an alarm without cause: {message}")
         self.note(message)
@@ -441,9 +425,11 @@ class SimNode(VirtualMember):
                 self.world.note(f"{self.node_id} needs another program: {message}")
                 self._die()
                 self.world.faults.restart_later(self, RESTART_SECONDS)
-            case FailStopError() if self.world.life.is_spoiled(self.node_id) and "differs from" in message:
+            case FailStopError() if (
+                self.world.bad_memory.is_spoiled(self.node_id) and "differs from" in message
+            ):
                 self.world.note(f"{self.node_id} is found out: {message}")
-                self.world.life.found_out(self)
+                self.world.bad_memory.replace(self)
             case FailStopError():
                 self.stopped_because = message
                 self.world.note(f"{self.node_id} fail-stop: {message}")

@@ -43,6 +43,7 @@ from scripts.tools.simulator.checker import Checker
 from scripts.tools.simulator.driven_member import RESTS_SOON, DrivenNode
 from scripts.tools.simulator.events import Timeline, Trace, stream
 from scripts.tools.simulator.member import SimNode
+from scripts.tools.simulator.nemesis.bad_memory import BadMemory
 from scripts.tools.simulator.nemesis.disk_loss import Loss
 from scripts.tools.simulator.nemesis.failpoints import Failpoints
 from scripts.tools.simulator.nemesis.faults import Injector
@@ -134,6 +135,7 @@ class World:
         self.clients = Clients(self)
         self.faults = Injector(self)
         self.life = Life(self)
+        self.bad_memory = BadMemory(self)
         self.plan = make_plan(seed, self.settings, self.initial_ids)
         self.installs = 0
         self.failpoints = Failpoints()
@@ -258,14 +260,15 @@ class World:
         self.timeline.run_until(self.settings.fault_seconds)
         self.end_faults()
         self.life.finish()
+        self.bad_memory.attend()
         end = self.settings.fault_seconds + self.settings.calm_seconds
         self.timeline.run_until(end)
         # Extend the fault-free phase while a sink works off a long backlog, or while memory corruption is unresolved.
         # Corruption outlasts the other faults, because members compare states only after the backlog is done and the cluster is
         # idle.
         latest = end + self.settings.calm_seconds
-        while self.sinks.catching_up() or (self.life.has_bad_memory() and end < latest):
-            if end > latest + MAX_CATCH_UP_FACTOR * self.settings.fault_seconds:
+        while self.sinks.catching_up() or self.bad_memory.needs_time(latest):
+            if self.sinks.catching_up() and end > latest + MAX_CATCH_UP_FACTOR * self.settings.fault_seconds:
                 raise ViolationError("a sink is too slow to work off its backlog")
             end += CATCH_UP_SECONDS
             self.timeline.run_until(end)

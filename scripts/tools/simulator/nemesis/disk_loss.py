@@ -113,7 +113,7 @@ class Loss:
     def _counted(self, configuration: Configuration, left: dict[str, data_directory.Opened]) -> int:
         """Count the configuration's voters whose disks survived, excluding members with corrupt memory."""
         nodes = self._world.nodes
-        intact = [id_ for id_ in left if not self._world.life.is_spoiled(id_)]
+        intact = [id_ for id_ in left if not self._world.bad_memory.is_spoiled(id_)]
         return sum(configuration.counts(id_, nodes[id_].identity.incarnation) for id_ in intact)
 
     # Recovery after the disk loss.

@@ -195,7 +195,7 @@ def _transfer(_world: World, _fault: Fault, victim: SimNode, _rng: random.Random
 
 
 def _stuck_bit(world: World, _fault: Fault, victim: SimNode, rng: random.Random) -> None:
-    world.life.spoil_memory(victim, rng)
+    world.bad_memory.strike(victim, rng)
 
 
 def _when_clocks_agree(world: World, action: Callable[[], None]) -> None:

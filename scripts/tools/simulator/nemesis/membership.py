@@ -3,7 +3,7 @@
 A simulated operator sends each request to random nodes and retries, as `node.admin_requests` does; two operators may request
 different changes at once. An added member starts with an empty disk, and a replaced member first loses its disk. Operators may
 abandon any change except the replacement of a lost disk, because a three-voter cluster cannot survive a second lost disk
-(`_may_lose_a_disk`).
+(`may_lose_a_disk`).
 
 The `checker` module verifies that a member stops as removed only if a committed configuration removes it, and that exactly the
 members of the final configuration are running at the end.
@@ -28,8 +28,6 @@ MAX_MACHINES = 9
 MIN_VOTERS = 3  # Operators normally keep at least this many voters.
 ATTEMPT_SECONDS = 0.5
 PATIENCE_SECONDS = 6.0
-REPLACED_SECONDS = 8.0  # Time allowed for a replacement: up to 3.5 s for the operator, then catch-up.
-SUCCESSION_SECONDS = 3.0  # Time allowed for a leadership transfer, or for an election.
 BOLD_SHARE = 0.3  # The probability of attempting a removal below MIN_VOTERS, in runs with `few_voters`.
 STAYS_LEARNER_SHARE = 0.3
 # The probability that a member with a lost disk restarts before the operator has replaced it.
@@ -39,21 +37,15 @@ Done = Callable[[str], None]
 
 
 class Life:
-    """The simulated operators, who change the membership and track lost disks and corrupt members."""
+    """The simulated operators, who change the membership and track lost disks."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self._lost: set[str] = set()  # Members that await replacement.
-        # The members in `_lost` that have corrupt memory and have not stopped yet.
-        self._spoiled: dict[str, random.Random] = {}
-        # Set for good once a member's memory is corrupted. From then on, members may raise alarms that no state hash has a
-        # majority.
-        self.may_disagree = False
         self._leaving = 0  # The number of voter removals in progress.
         # The index of the committed configuration when a voter's removal last timed out with an unknown outcome.
         self._maybe_left = 0
         self._request = 0
-        self._found_at = float("-inf")
         self.changes: dict[str, int] = {}  # Counts of finished changes, by kind and result code.
 
     # Sending membership requests.
@@ -198,7 +190,7 @@ class Life:
 
     def _remove(self, configuration: Configuration, node_id: str, rng: random.Random) -> None:
         member = configuration.by_id.get(node_id)
-        if member is None or self._lost:
+        if member is None or self._is_degraded():
             return
         leaving = self._leaving if member.voter else 0
         few = member.voter and len(configuration.voters) - leaving <= MIN_VOTERS
@@ -216,76 +208,35 @@ class Life:
 
         self.request(Change("remove", node_id), rng, done)
 
-    def _may_lose_a_disk(self, configuration: Configuration) -> bool:
+    def _is_degraded(self) -> bool:
+        return bool(self._lost or self._world.bad_memory.spoiled)
+
+    def may_lose_a_disk(self, configuration: Configuration) -> bool:
         """Return whether the cluster can afford to lose a voter's disk.
 
         It cannot while a removal is pending or has an unknown outcome, because a configuration takes effect as soon as it is in
         a log (Ongaro's thesis, 4.1).
         """
         certain = not self._leaving and self._maybe_left < self._world.checker.membership_at
-        return certain and not self._lost and len(configuration.voters) >= MIN_VOTERS
+        return certain and not self._is_degraded() and len(configuration.voters) >= MIN_VOTERS
 
     def _replace(self, configuration: Configuration, victim: SimNode, rng: random.Random) -> None:
-        """Wipe the victim's disk and request its replacement. The victim may restart with the empty disk before that request."""
         node_id = victim.node_id
-        if node_id not in configuration.by_id or not self._may_lose_a_disk(configuration):
+        if node_id not in configuration.by_id or not self.may_lose_a_disk(configuration):
             return
         if not victim.had_identity:
             return  # The member crashed before writing its identity, so it has no incarnation to replace.
-        self._lost.add(node_id)
-        self._lose_disk(victim, rng)
+        self.replace_disk(victim, rng)
 
-    def _lose_disk(self, victim: SimNode, rng: random.Random) -> None:
+    def replace_disk(self, victim: SimNode, rng: random.Random) -> None:
+        """Wipe the victim's disk and request its replacement. The victim may restart with the empty disk before that request."""
+        self._lost.add(victim.node_id)
         disk = victim.identity.incarnation
         victim.crash()
         victim.lose_disk()
         if rng.random() < STARTED_TOO_EARLY_SHARE:
             self._world.faults.restart_later(victim, rng.uniform(0.0, 0.5))
         self._world.at(rng.uniform(0.1, 3.0), lambda: self._request_replacement(victim, disk, rng))
-
-    def spoil_memory(self, victim: SimNode, rng: random.Random) -> None:
-        """Corrupt one row of the victim's state whenever it runs, from now on. The cluster must detect this; the disk is then replaced."""
-        configuration = self.configuration()
-        if (
-            configuration is not None
-            and victim.alive
-            and victim.node_id in configuration.voters
-            and self._may_lose_a_disk(configuration)
-        ):
-            self._lost.add(victim.node_id)
-            self._spoiled[victim.node_id] = rng
-            self.may_disagree = True
-
-    def is_spoiled(self, node_id: str) -> bool:
-        """Return whether the member has simulated memory corruption."""
-        return node_id in self._spoiled
-
-    def depose(self, leader: SimNode) -> None:
-        """Replace a corrupt leader, whose snapshot the simulator withholds from a peer that needs it.
-
-        The operator requests a transfer, because a busy leader can hand over only while it accepts no new commands. That fails
-        if the other voters all need the snapshot. Once the faults have ended, the operator then restarts the leader.
-        """
-        world, core = self._world, leader.core
-        assert core is not None
-        core.changes.request(Change("transfer", ""), lambda *_: None, world.clock())
-
-        def restart_if_stuck() -> None:
-            if leader.core is core and core.guard.leading and core.guard.needs_snapshot:
-                world.faults.crash(leader, SUCCESSION_SECONDS)
-                self._asked("restart")("")
-
-        seconds_until_calm = max(world.settings.fault_seconds - world.now, 0.0)
-        world.at(seconds_until_calm + SUCCESSION_SECONDS, restart_if_stuck)
-
-    def found_out(self, victim: SimNode) -> None:
-        """Wipe and replace a member that has stopped because its corrupt state was detected."""
-        self._found_at = self._world.now
-        self._lose_disk(victim, self._spoiled.pop(victim.node_id))
-
-    def has_bad_memory(self) -> bool:
-        """Return whether a corrupt member is still undetected, or was detected too recently for its replacement to have finished."""
-        return bool(self._spoiled) or self._world.now < self._found_at + REPLACED_SECONDS
 
     def _request_replacement(self, node: SimNode, disk: str, rng: random.Random) -> None:
         def done(code: str) -> None:
@@ -308,7 +259,7 @@ class Life:
             if core is not None and core.journal.last_index == 1 and not self.belongs(node_id):
                 self._world.note(f"operator: {node_id} is switched off: it has nothing, and is no member")
                 node.crash()
-            if not node.alive and node_id not in self._lost - self._spoiled.keys() and self.belongs(node_id):
+            if not node.alive and node_id not in self._lost and self.belongs(node_id):
                 if node.stopped_because is not None or node.never_started:
                     self._join(node)
                 else:
