@@ -292,6 +292,21 @@ async def test_cancelled_requests_do_not_block_the_others(cancelled, iterations)
     assert len(await loop.finish()) == 6 - were_waiting
 
 
+@pytest.mark.parametrize("iterations", range(1, 12))
+async def test_long_requests_that_are_cancelled_return_their_permits(iterations):
+    """The callers leave at any step, also while they wait for the budget. A lost permit would block them or the route for good."""
+    loop = Loop()
+    callers = [f"user{number}" for number in range(PERMITS)]
+    abandoned = [loop.send(caller, *[LONG] * 20, patience=1000) for caller in callers]
+    for caller in callers:
+        loop.send(caller, SHORT, patience=1000)
+    await loop.iterate(iterations)
+    for task in abandoned:
+        task.cancel()
+    results = await loop.finish()
+    assert len(results) == PERMITS and None not in results
+
+
 async def test_handler_cleans_up_when_it_is_cancelled_between_steps():
     loop, cleaned = Loop(), []
 
