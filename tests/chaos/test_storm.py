@@ -27,7 +27,7 @@ def test_chaos_run_with_only_leadership_transfer_is_checked_and_writes_report(tm
     """With only a leadership transfer as the fault, the client history is checked, plotted, saved and read back."""
     plan = Plan(
         seconds=1.0,
-        faults=("hand-over",),
+        faults=("hand-over", "loss"),
         every_seconds=2.0,
         overlapping=False,
         operations_per_second=100.0,
@@ -37,6 +37,37 @@ def test_chaos_run_with_only_leadership_transfer_is_checked_and_writes_report(tm
     # Availability depends on the machine's other work, so only the nightly runs must reach it.
     assert outcome.verdict.failures == outcome.verdict.availability
     assert outcome.figures["healthy"]["asked"]
+    assert outcome.figures["latency_judged"] is False
+    assert outcome.figures["not_injected"] == {"loss": "it needs --network namespaces"}
+    assert "it needs --network namespaces</td><td>loss" in (tmp_path / "report.html").read_text(
+        encoding="utf-8"
+    )
+    assert "loss" not in line(outcome)
+
+
+@pytest.mark.parametrize(
+    ("fault", "overlapping"),
+    [
+        ("stalled-log", False),
+        ("dead-name", False),
+        pytest.param("dead-name", True, marks=pytest.mark.nightly),
+    ],
+)
+def test_nodes_survive_a_fault_of_their_host(tmp_path, fault, overlapping):
+    if reason := FAULTS[fault].missing():
+        pytest.skip(reason)
+    plan = Plan(
+        seconds=0.1,
+        faults=(fault,),
+        every_seconds=3.0,
+        overlapping=overlapping,
+        people=4,
+        operations_per_second=20.0,
+        warm_seconds=0.5,
+    )
+    outcome = asyncio.run(run(plan, tmp_path))
+    assert outcome.verdict.ok, outcome.verdict.failures
+    assert outcome.figures["faults"] == {fault: 1 + overlapping}
 
 
 @pytest.mark.nightly

@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from scripts.tools.chaos import checker, service, storm
+from scripts.tools.chaos import checker, injection, service
 from scripts.tools.chaos.faults import FAULTS, Field, Kind, Struck
 from scripts.tools.chaos.faults.stage import FaultSetupError
 from scripts.tools.chaos.people import Call
@@ -70,9 +70,9 @@ async def test_fault_whose_set_up_failed_is_an_error(monkeypatch: pytest.MonkeyP
     async def strike(_at: Field, _seconds: float) -> None:
         raise FaultSetupError("no large space")
 
-    monkeypatch.setitem(FAULTS, "read-flood", Kind(strike))
+    monkeypatch.setitem(FAULTS, "read-flood", Kind(strike, ""))
     at = Field(cluster=None, network=None, rng=random.Random(0))
-    await storm._one(at, "read-flood", 1.0)
+    await injection.inject(at, "read-flood", 1.0)
     assert at.verdict.errors == ["the set-up of read-flood failed: no large space"]
     assert not at.verdict.ok
 

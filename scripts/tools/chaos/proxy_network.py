@@ -21,6 +21,7 @@ import yaml
 
 from scripts.tools.cluster.cluster import ProcessCluster
 from scripts.tools.ports import free_ports
+from scripts.tools.servers.names import Names, name_of
 
 CHUNK_BYTES = 1 << 14
 LATE_SECONDS = 0.05  # A throttled proxy makes up for at most this much of its own scheduling delay.
@@ -207,8 +208,11 @@ def rewire(document: dict[str, Any], wires: list[ProxiedWire], member: str) -> d
 
 
 @asynccontextmanager
-async def on_wires(cluster: ProcessCluster) -> AsyncIterator[Network]:
-    """Restart a running cluster's members so that peer and client traffic passes through proxies, and yield the network."""
+async def on_wires(cluster: ProcessCluster, names: Names | None = None) -> AsyncIterator[Network]:
+    """Restart a running cluster's members so that peer and client traffic passes through proxies, and yield the network.
+
+    With `names`, the members reach each other's proxies by host names.
+    """
     document: dict[str, Any] = yaml.safe_load((cluster.folder / "cluster.yml").read_text(encoding="utf-8"))
     nodes = list(cluster)
     pairs = [(one.id, other.id, other.raft) for one in nodes for other in nodes if one is not other]
@@ -217,6 +221,11 @@ async def on_wires(cluster: ProcessCluster) -> AsyncIterator[Network]:
         ProxiedWire(sender, receiver, port, target)
         for (sender, receiver, target), port in zip(pairs, free_ports(len(pairs)), strict=True)
     ]
+    if names is not None:
+        for wire in wires:
+            if wire.sender != API:
+                names.add(name_of(wire.receiver))
+                wire.address = wire.address.replace("127.0.0.1", name_of(wire.receiver))
     async with contextlib.AsyncExitStack() as stack:
         for wire in wires:
             await wire.open()

@@ -57,6 +57,7 @@ def keep(result: Mapping[str, Any], path: Path = STORMS) -> None:
         "members": plan["members"],
         "network": plan["network"],
         "seed": plan["seed"],
+        "possible_faults": plan["faults"],
         "overlapping": plan["overlapping"],
         "operations": result["checked"]["operations"],
         "settle_seconds": plan["settle_seconds"],

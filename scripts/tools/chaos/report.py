@@ -43,6 +43,7 @@ def write_report(folder: Path, outcome: Outcome, line: str) -> None:
 {_counts("Not answered", "Request and result", outcome.figures["errors"])}
 {_counts("Checked", "What", {**outcome.verdict.checked, **_heard(outcome.figures)})}
 </div>
+{_left_out(outcome)}
 <h2>To repeat</h2>
 <p><code>./scripts/chaos --judge history.jsonl</code> checks the clients' history again.
 <code>./scripts/chaos {html.escape(command(outcome.plan))}</code> starts a similar chaos run; its timing will differ.</p>"""
@@ -95,6 +96,16 @@ def _tiles(outcome: Outcome) -> str:
         (f"{figures['asked_per_second']:.0f} a second", f"sent by {figures['clients']} clients; {figures['asked_per_second_wanted']:.0f} planned"),
     ]  # fmt: skip
     return f'<div class="tiles">{"".join(f"<div><b>{html.escape(value)}</b><span>{html.escape(name)}</span></div>" for value, name in tiles)}</div>'
+
+
+def _left_out(outcome: Outcome) -> str:
+    by_reason: dict[str, list[str]] = {}
+    for name, reason in outcome.figures["not_injected"].items():
+        by_reason.setdefault(reason, []).append(name)
+    rows = [(reason, ", ".join(names)) for reason, names in by_reason.items()]
+    faults = html_table(("Why", "Faults"), rows) if rows else "<p>Every selected kind was injected.</p>"
+    checks = html.escape(", ".join(outcome.checks_not_judged))
+    return f"<h2>Not injected</h2>{faults}" + (f"<h2>Not judged</h2><p>{checks}</p>" if checks else "")
 
 
 def _spread(spread: dict[str, float]) -> str:

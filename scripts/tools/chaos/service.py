@@ -162,6 +162,16 @@ def on_healthy_nodes(calls: Sequence[Call], struck: Sequence[Struck], node_count
     return served
 
 
+def without_faults(calls: Sequence[Call], struck: Sequence[Struck]) -> Served:
+    """Return how well the calls were served while no fault was active or healing."""
+    served = Served()
+    for call in calls:
+        ended = call.ended
+        if not any(fault.began < ended and call.began < fault.ended + HEALED_SECONDS for fault in struck):
+            served.note(call)
+    return served
+
+
 def _most_nodes_out(outages: Sequence[Struck]) -> int:
     """Return the highest number of nodes that were out at one moment."""
     most = 0

@@ -21,13 +21,12 @@ import time
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 
-from deskraft.client.errors import DeskraftError
 from scripts.tools.chaos import checker, recorded, records, reduced_limits, service, targets
 from scripts.tools.chaos.assignments import racing
 from scripts.tools.chaos.clients import LibraryPerson, RawPerson
@@ -42,7 +41,8 @@ from scripts.tools.chaos.faults import (
     unsuited,
     unsupported,
 )
-from scripts.tools.chaos.faults.stage import FaultSetupError, Stage, keep_mounts_to_ourselves
+from scripts.tools.chaos.faults.stage import Stage, keep_mounts_to_ourselves
+from scripts.tools.chaos.injection import inject_until
 from scripts.tools.chaos.namespace_network import HERE, live_apart, spaces_for
 from scripts.tools.chaos.namespace_network import missing as missing_spaces
 from scripts.tools.chaos.passes import PassLoad
@@ -93,6 +93,8 @@ class Plan:
     catch_up_seconds: float = CATCH_UP_SECONDS
     # Delay until bookings are archived and idempotency keys expire; 0 keeps the product's defaults.
     settle_seconds: float = 0.0
+    # The kinds in `faults` that the options rule out, each with the reason.
+    excluded: dict[str, str] = field(default_factory=dict)
 
 
 @dataclass
@@ -104,6 +106,11 @@ class Outcome:
     diary: Diary
     verdict: Verdict
     figures: dict[str, Any]
+
+    @property
+    def checks_not_judged(self) -> list[str]:
+        """What the run says nothing about, besides the faults that it did not inject."""
+        return sorted(set(self.verdict.not_judged) - self.figures["not_injected"].keys())
 
 
 async def _watch(cluster: ProcessCluster, at: Field, sights: list[Sight]) -> None:
@@ -124,46 +131,6 @@ def _note_ends(cluster: ProcessCluster, at: Field) -> None:
             at.verdict.behaviour.append(f"{node.id} exited with status {node.exit_status}: {node.tail(5)}")
 
 
-async def _strike(at: Field, plan: Plan, until: float) -> None:
-    """Inject random faults until the time `until`, either overlapping or strictly one after another, as the plan specifies."""
-    if not plan.overlapping:
-        while time.monotonic() < until or len(at.struck) < plan.least_faults:
-            await asyncio.sleep(plan.every_seconds * at.rng.uniform(0.2, 0.4))
-            name = at.rng.choice(plan.faults)
-            # The rest of the interval is left for recovery.
-            await _one(at, name, plan.every_seconds * at.rng.uniform(0.3, 0.6))
-        return
-    async with asyncio.TaskGroup() as tasks:
-        under_way: set[asyncio.Task[None]] = set()
-        while time.monotonic() < until or len(at.struck) < plan.least_faults:
-            await asyncio.sleep(plan.every_seconds * at.rng.uniform(0.3, 1.0))
-            if under_way and not (at.rng.random() < 0.3 and len(under_way) < 2):
-                await asyncio.wait(under_way, return_when=asyncio.FIRST_COMPLETED)
-                under_way = {task for task in under_way if not task.done()}
-                continue
-            name = at.rng.choice(plan.faults)
-            if under_way and not FAULTS[name].beside:
-                continue  # Overlapping faults of this kind could wait for each other forever.
-            seconds = at.rng.uniform(0.3, 1.0) * plan.every_seconds
-            under_way.add(tasks.create_task(_one(at, name, seconds)))
-
-
-async def _one(at: Field, name: str, seconds: float) -> None:
-    """Inject one fault and let it heal. A failure of either goes into the verdict, so that the run can continue."""
-    began = time.monotonic()
-    try:
-        await FAULTS[name].strike(at, seconds)
-    except FaultSetupError as error:
-        concurrent = [fault for fault in at.struck if not fault.ended or fault.ended > began]
-        # Another fault may have taken down the node that this one needed.
-        if any(fault.down and fault.kind != name for fault in concurrent):
-            at.verdict.not_judged.append(f"{name} during another fault")
-        else:
-            at.verdict.errors.append(f"the set-up of {name} failed: {error}")
-    except (AssertionError, TimeoutError, DeskraftError) as error:
-        at.verdict.behaviour.append(f"{name} did not heal: {error}")
-
-
 async def _report_progress(storm: Storm, at: Field, until: float) -> None:
     while True:
         await asyncio.sleep(PROGRESS_SECONDS)
@@ -171,9 +138,7 @@ async def _report_progress(storm: Storm, at: Field, until: float) -> None:
         left = max(0.0, until - time.monotonic())
         faults = len(at.struck)
         held = "/".join(str(checker.resident_bytes(node) >> 20) if node.alive else "-" for node in at.cluster)
-        print(
-            f"  {len(storm.diary.calls)} requests, {faults} faults, {held} MiB, {left:.0f} s left", flush=True
-        )
+        at.say(f"  {len(storm.diary.calls)} requests, {faults} faults, {held} MiB, {left:.0f} s left")
 
 
 def _limits(plan: Plan) -> dict[str, int]:
@@ -202,7 +167,7 @@ async def _cluster_of(
         running_cluster, folder, plan.members, spaces=[SPACE_RULES], extra=extra, environment_of=stage.environment_of
     )  # fmt: skip
     if plan.network == "proxies":
-        async with start(under_of=lambda _: under) as cluster, on_wires(cluster) as network:
+        async with start(under_of=lambda _: under) as cluster, on_wires(cluster, stage.names) as network:
             yield cluster, network
         return
     with spaces_for(ids) as spaces:
@@ -220,7 +185,8 @@ async def _until_logged_in(cluster: ProcessCluster, people: Sequence[Person]) ->
 
 def _omitted(plan: Plan) -> dict[str, str]:
     """Return the reason for each planned fault that cannot be injected."""
-    return unsupported(plan.faults) | unsuited(plan.faults, plan.network, settles=bool(plan.settle_seconds))
+    needs_options = unsuited(plan.faults, plan.network, settles=bool(plan.settle_seconds))
+    return unsupported(plan.faults) | needs_options | plan.excluded
 
 
 async def run(plan: Plan, folder: Path) -> Outcome:
@@ -228,7 +194,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     omitted = _omitted(plan)
     plan = replace(plan, faults=tuple(name for name in plan.faults if name not in omitted))
     assert plan.faults, f"none of these faults can be injected: {omitted}"
-    verdict = Verdict(not_judged=list(omitted))
+    verdict = Verdict()
     storm = Storm(Diary(), plan.seed, plan.people / plan.operations_per_second)
     storm.settle_seconds = plan.settle_seconds or math.inf
     rng = random.Random(f"storm {plan.seed}")
@@ -239,7 +205,16 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         stage = stack.enter_context(stage_for(folder, ids, plan.faults))
         session = await stack.enter_async_context(aiohttp.ClientSession(connector=connector))
         cluster, network = await stack.enter_async_context(_cluster_of(plan, ids, folder, stage, receiver))
-        at = Field(cluster, network, rng, receiver=receiver, stage=stage, verdict=verdict)
+        at = Field(
+            cluster,
+            network,
+            rng,
+            receiver=receiver,
+            stage=stage,
+            verdict=verdict,
+            events={name: kind.event for name, kind in FAULTS.items()},
+            one_at_a_time=not plan.overlapping,
+        )
         storm.up = at.up
         storm.short_of_disk_space = at.short_of_disk_space
         storm.abused = at.abused
@@ -253,7 +228,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
         ]
         passes = PassLoad(cluster, session, plan.seed)
         sights: list[Sight] = []
-        began = time.monotonic()
+        began = at.began
         async with (
             in_background(_watch(cluster, at, sights)),
             consuming(cluster, urls, receiver, plan.seed) as consumers,
@@ -274,14 +249,14 @@ async def run(plan: Plan, folder: Path) -> Outcome:
                 before = {node.id: checker.footing(node) for node in cluster}
                 until = time.monotonic() + plan.seconds
                 async with in_background(_report_progress(storm, at, until)):
-                    await _strike(at, plan, until)
+                    not_injected = omitted | await inject_until(at, plan, until)
                 await asyncio.sleep(plan.warm_seconds)
                 storm.stopping.set()
             ended = time.monotonic()
             for person in people:
                 if isinstance(person, LibraryPerson):
                     await person.close()
-            print("  the chaos run has ended; checking the results", flush=True)
+            at.say("The load has ended; checking the results")
             calls = list(storm.diary.calls)
             await checker.keys_again(cluster, storm, session, rng, verdict)
             await consumers.catch_up(plan.catch_up_seconds)
@@ -296,8 +271,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     verdict.safety += consumers.check(storm.diary.operations)
     verdict.behaviour += storm.diary.strange
     verdict.checked |= {"paid_bookings": passes.bookings, "archive_reads": storm.diary.looks_back}
-    injected = {fault.kind for fault in at.struck}
-    verdict.not_judged += [name for name in plan.faults if name not in injected]
+    verdict.not_judged += not_injected
     # Exclude the warm-up, when all clients register at once.
     measured = [call for call in calls if call.began >= until - plan.seconds]
     healthy = service.on_healthy_nodes(measured, at.struck, plan.members)
@@ -305,6 +279,9 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     service.check_availability(healthy, under_abuse, verdict)
     figures = _figures(calls, at) | consumers.figures() | _pace(plan, storm.diary, until)
     figures["memory_mib"] = memory_mib
+    figures["not_injected"] = not_injected
+    figures["latency_judged"] = False  # Only `--requirements` judges latency.
+    figures["in_quiet"] = service.without_faults(measured, at.struck).figures()
     figures["healthy"] = healthy.figures()
     figures["honest"] = {kind: served.figures() for kind, served in under_abuse.items()}
     timeline = Timeline(nodes=ids, began=began, ended=ended, calls=calls, struck=at.struck, sights=sights)
@@ -345,10 +322,9 @@ def line(outcome: Outcome) -> str:
     figures = outcome.figures
     plan = outcome.plan
     healthy = figures["healthy"]
-    return outcome.verdict.line(
-        f"healthy nodes answered {service.percent(healthy['served'])} of {healthy['asked']:,} requests; "
-        f"seed {plan.seed}, {plan.members} nodes, {plan.seconds / 60:.1f} minutes, {sum(figures['faults'].values())} faults, "
-        f"{figures['asked_per_second']:.0f} of the planned {plan.operations_per_second:g} requests a second"
+    return (
+        f"{outcome.verdict.headline}; {sum(figures['faults'].values())} faults; "
+        f"healthy nodes answered {service.percent(healthy['served'])} of {healthy['asked']:,} requests; seed {plan.seed}"
     )
 
 
@@ -432,8 +408,7 @@ def _plan(given: argparse.Namespace) -> Plan:
     if given.record and given.faults:
         raise ValueError("a recorded run has all faults: leave out --faults")
     faults = named(given.faults)
-    if given.one_at_a_time:
-        faults = tuple(name for name in faults if name in ONE_MEMBER)
+    too_wide = [name for name in faults if given.one_at_a_time and name not in ONE_MEMBER]
     if given.network == "namespaces" and (reason := missing_spaces()):
         raise ValueError(reason)
     plan = Plan(
@@ -447,6 +422,7 @@ def _plan(given: argparse.Namespace) -> Plan:
         operations_per_second=given.rate,
         network=given.network,
         settle_seconds=given.settle_minutes * 60,
+        excluded=dict.fromkeys(too_wide, "it disturbs several nodes, which --one-at-a-time forbids"),
     )
     omitted = _omitted(plan)
     for name, reason in omitted.items():
@@ -454,7 +430,7 @@ def _plan(given: argparse.Namespace) -> Plan:
     if len(omitted) == len(faults):
         raise ValueError("none of these faults can be injected")
     needs_every_fault = given.record or given.faults
-    if needs_every_fault and (missing := unsupported(faults)):
+    if needs_every_fault and (missing := unsupported(name for name in faults if name not in too_wide)):
         raise ValueError(f"this machine cannot inject {', '.join(missing)}")
     return plan
 
@@ -509,6 +485,14 @@ def _print_results(outcome: Outcome) -> None:
     for kind, served in outcome.figures["honest"].items():
         if served["asked"]:
             print(f"  under {kind}: p99 {served['p99_ms']:.0f} ms")
+    rate = outcome.figures["asked_per_second"]
+    print(
+        f"The clients sent {rate:.0f} of the planned {outcome.plan.operations_per_second:g} requests a second"
+    )
+    if outcome.checks_not_judged:
+        print(f"NOT JUDGED: {', '.join(outcome.checks_not_judged)}")
+    if not_injected := outcome.figures["not_injected"]:
+        print(f"Kinds of faults that were not injected: {len(not_injected)}; the report says which, and why")
 
 
 def _recheck(path: Path) -> int:

@@ -17,6 +17,7 @@ from scripts.tools.chaos.faults import (
     disks,
     event_consumers,
     heavy,
+    hosts,
     lost_disks,
     operators,
     processes,
@@ -32,6 +33,7 @@ from scripts.tools.chaos.faults.stage import (
     missing_tracing,
     staged,
 )
+from scripts.tools.servers.names import missing as missing_names
 
 __all__ = [
     "FAULTS",
@@ -52,58 +54,113 @@ class Kind:
     """A kind of fault: the coroutine that injects it, and its constraints."""
 
     strike: Callable[[Field, float], Awaitable[None]]  # Injects the fault for the given number of seconds.
+    event: str  # The sentence that announces the fault; "{}" stands for its members.
     one_member: bool = True  # Whether the fault affects at most one member at a time.
     beside: bool = True  # Whether the fault may start while another fault is active.
+    exclusive: bool = False  # Whether no other fault may start while this fault is active.
     missing: Callable[[], str] = lambda: ""  # Returns why this machine cannot run the fault, or "" if it can.
     network: str = ""  # The network type that the fault requires, or "" for any.
     archive: bool = False  # Whether the fault needs bookings to be archived during the run.
 
 
 FAULTS: dict[str, Kind] = {
-    "kill": Kind(processes.kill),
-    "kill-leader": Kind(processes.kill_leader),
-    "kill-majority": Kind(processes.kill_majority, one_member=False, beside=False),
-    "kill-all": Kind(processes.kill_all, one_member=False, beside=False),
-    "pause": Kind(processes.pause),
-    "rolling": Kind(processes.rolling, beside=False),
-    "transfer": Kind(processes.transfer, beside=False),
-    "away": Kind(absence.away, beside=False),
-    "isolate": Kind(wires.isolate),
-    "halves": Kind(wires.halves),
-    "bridge": Kind(wires.bridge, one_member=False, beside=False),
-    "one-way": Kind(wires.one_way),
-    "delay": Kind(wires.delay, network="proxies"),
-    "loss": Kind(wires.loss, network="namespaces"),
-    "throttle": Kind(wires.throttle),
-    "reconnect": Kind(wires.break_connections),
-    "drop-clients": Kind(wires.drop_clients),
-    "streams": Kind(event_consumers.streams, missing=event_consumers.missing_descriptors),
-    "receiver": Kind(event_consumers.receiver),
-    "provider": Kind(provider.misbehave, beside=False, network="proxies"),
-    "replace": Kind(operators.replace, beside=False),
-    "disks-lost": Kind(lost_disks.lose_majority, one_member=False, beside=False),
-    "hand-over": Kind(operators.hand_over),
-    "skew": Kind(clocks.skew, missing=missing_clocks),
-    "disk-full": Kind(disks.full, missing=missing_disks),
-    "disks-full": Kind(disks.all_nearly_full, one_member=False, beside=False, missing=missing_disks),
-    "disk-error": Kind(disks.error, missing=missing_tracing),
-    "disk-slow": Kind(disks.slow, missing=missing_tracing),
-    "disk-hang": Kind(disks.hang, beside=False, missing=missing_tracing),
-    "torn-tail": Kind(damage.torn_tail),
-    "damaged-journal": Kind(damage.damaged_journal, beside=False),
-    "damaged-snapshot": Kind(damage.damaged_snapshot, beside=False),
-    "damaged-archive": Kind(archive.damaged_archive, beside=False, archive=True),
-    "damaged-index": Kind(archive.damaged_index, beside=False, archive=True),
-    "connections": Kind(descriptors.connections, missing=missing_files),
-    "no-descriptors": Kind(descriptors.no_descriptors, missing=missing_files),
-    "log-in-burst": Kind(abuse.log_in_burst, beside=False, network="proxies"),
-    "hash-flood": Kind(abuse.hash_flood, beside=False, network="proxies"),
-    "key-flood": Kind(abuse.key_flood, beside=False, network="proxies"),
-    "read-flood": Kind(abuse.read_flood, beside=False, network="proxies"),
-    "read-crowd": Kind(abuse.read_crowd, beside=False, network="proxies"),
-    "slow-readers": Kind(abuse.slow_readers, beside=False, network="proxies"),
-    "heavy-member": Kind(heavy.member, beside=False),
-    "heavy-administrator": Kind(heavy.administrator, beside=False),
+    "kill": Kind(processes.kill, "{} is killed"),
+    "kill-leader": Kind(processes.kill_leader, "{} is killed"),
+    "kill-majority": Kind(processes.kill_majority, "{} are killed", one_member=False, beside=False),
+    "kill-all": Kind(processes.kill_all, "all nodes are killed", one_member=False, beside=False),
+    "pause": Kind(processes.pause, "{} is frozen"),
+    "rolling": Kind(processes.rolling, "{} is stopped and restarted", beside=False),
+    "transfer": Kind(processes.transfer, "{} is stopped and restarted", beside=False),
+    "away": Kind(absence.away, "{} is killed, and misses a long backlog", beside=False),
+    "dead-name": Kind(
+        hosts.dead_name,
+        "{} is killed, and look-ups of its name time out",
+        beside=False,
+        exclusive=True,
+        missing=missing_names,
+        network="proxies",
+    ),
+    "stalled-log": Kind(hosts.stalled_log, "nobody reads the log of {}", beside=False, exclusive=True),
+    "isolate": Kind(wires.isolate, "{} is cut off from the other nodes"),
+    "halves": Kind(wires.halves, "a partition separates {} from the majority"),
+    "bridge": Kind(
+        wires.bridge,
+        "a partition divides {}; one node still reaches both sides",
+        one_member=False,
+        beside=False,
+    ),
+    "one-way": Kind(wires.one_way, "{} is cut off in one direction"),
+    "delay": Kind(wires.delay, "the messages of {} are delayed", network="proxies"),
+    "loss": Kind(wires.loss, "{} loses packets", network="namespaces"),
+    "throttle": Kind(wires.throttle, "the links of {} are slow"),
+    "reconnect": Kind(wires.break_connections, "the links of {} are reset repeatedly"),
+    "drop-clients": Kind(wires.drop_clients, "the clients of {} lose their connections"),
+    "streams": Kind(
+        event_consumers.streams,
+        "a crowd opens event streams on {}",
+        missing=event_consumers.missing_descriptors,
+    ),
+    "receiver": Kind(event_consumers.receiver, "the webhook receiver is killed"),
+    "provider": Kind(provider.misbehave, "the identity provider fails", beside=False, network="proxies"),
+    "replace": Kind(operators.replace, "{} loses its disk, and is replaced", beside=False),
+    "disks-lost": Kind(
+        lost_disks.lose_majority,
+        "all nodes are killed, and a majority restarts with empty disks",
+        one_member=False,
+        beside=False,
+    ),
+    "hand-over": Kind(operators.hand_over, "{} is told to transfer leadership"),
+    "skew": Kind(clocks.skew, "the clock of {} is wrong", missing=missing_clocks),
+    "disk-full": Kind(disks.full, "the disk of {} fills up", missing=missing_disks),
+    "disks-full": Kind(
+        disks.all_nearly_full,
+        "all disks are nearly full",
+        one_member=False,
+        beside=False,
+        missing=missing_disks,
+    ),
+    "disk-error": Kind(disks.error, "the disk of {} returns errors", missing=missing_tracing),
+    "disk-slow": Kind(disks.slow, "the disk of {} is slow", missing=missing_tracing),
+    "disk-hang": Kind(disks.hang, "the disk of {} hangs", beside=False, missing=missing_tracing),
+    "torn-tail": Kind(damage.torn_tail, "{} is killed in the middle of a write"),
+    "damaged-journal": Kind(damage.damaged_journal, "{} is killed, and its journal is damaged", beside=False),
+    "damaged-snapshot": Kind(
+        damage.damaged_snapshot, "{} is killed, and its snapshot is damaged", beside=False
+    ),
+    "damaged-archive": Kind(
+        archive.damaged_archive, "{} is killed, and its archive is damaged", beside=False, archive=True
+    ),
+    "damaged-index": Kind(
+        archive.damaged_index, "{} is killed, and its archive's index is damaged", beside=False, archive=True
+    ),
+    "connections": Kind(
+        descriptors.connections, "{} gets more connections than it can hold", missing=missing_files
+    ),
+    "no-descriptors": Kind(
+        descriptors.no_descriptors, "{} can open no file or connection", missing=missing_files
+    ),
+    "log-in-burst": Kind(
+        abuse.log_in_burst, "a stranger guesses passwords in bursts", beside=False, network="proxies"
+    ),
+    "hash-flood": Kind(
+        abuse.hash_flood, "one address floods {} with passwords to hash", beside=False, network="proxies"
+    ),
+    "key-flood": Kind(
+        abuse.key_flood, "a few accounts use up their idempotency keys", beside=False, network="proxies"
+    ),
+    "read-flood": Kind(
+        abuse.read_flood, "one caller floods {} with expensive reads", beside=False, network="proxies"
+    ),
+    "read-crowd": Kind(
+        abuse.read_crowd, "a crowd sends expensive reads to {}", beside=False, network="proxies"
+    ),
+    "slow-readers": Kind(
+        abuse.slow_readers, "clients of {} never read their responses", beside=False, network="proxies"
+    ),
+    "heavy-member": Kind(heavy.member, "a member books and cancels long series", beside=False),
+    "heavy-administrator": Kind(
+        heavy.administrator, "an administrator closes and reopens a busy week", beside=False
+    ),
 }
 GROUPS = {  # Group names that `--faults` expands to several faults.
     "partition": ("isolate", "halves", "bridge", "one-way"),
@@ -150,7 +207,7 @@ def unsupported(names: Iterable[str]) -> dict[str, str]:
 
 
 def stage_for(folder: Path, members: list[str], names: tuple[str, ...]) -> AbstractContextManager[Stage]:
-    """Return a context manager that sets up the fake clocks, small disks and descriptor limits that the named faults need."""
+    """Return a context manager that sets up the fake clocks, small disks, descriptor limits and host names that the named faults need."""
     needs = {FAULTS[name].missing for name in names}
     return staged(
         folder,
@@ -158,4 +215,5 @@ def stage_for(folder: Path, members: list[str], names: tuple[str, ...]) -> Abstr
         clocks=missing_clocks in needs,
         disks=missing_disks in needs,
         files=missing_files in needs,
+        names=missing_names in needs,
     )

@@ -16,7 +16,8 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from scripts.tools.chaos.consumers import Receiver
-from scripts.tools.chaos.faults.stage import Stage
+from scripts.tools.chaos.faults.stage import FaultSetupError, Stage
+from scripts.tools.chaos.narration import say
 from scripts.tools.chaos.proxy_network import Network
 from scripts.tools.chaos.verdict import Verdict
 from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster
@@ -80,6 +81,18 @@ class Field:
     # Successful requests of the heavy faults and the floods of reads, counted by method and path.
     heavy_requests: Counter[str] = field(default_factory=Counter)
     heavy_cancellations: int = 0  # Number of bookings that the heavy faults' requests cancelled.
+    events: dict[str, str] = field(default_factory=dict)  # The `Kind.event` of each kind to announce.
+    one_at_a_time: bool = False  # Whether a fault must leave all other members running.
+    began: float = field(default_factory=time.monotonic)
+
+    @property
+    def injected(self) -> set[str]:
+        """The kinds of the faults so far."""
+        return {fault.kind for fault in self.struck}
+
+    def say(self, text: str) -> None:
+        """Print an event with the time since the load began."""
+        say(self.began, text)
 
     def up(self, member: str) -> bool:
         """Return whether the member is expected to be reachable by clients and connected to a majority."""
@@ -106,6 +119,8 @@ class Field:
     def victim(self, *, leader: bool | None = None) -> NodeProcess:
         """Pick a random healthy member: the leader if `leader` is True, a follower if False, and the leader half of the time if None."""
         nodes: list[NodeProcess] = [node for node in self.cluster if self.up(node.id) and node.running]
+        if not nodes:
+            raise FaultSetupError("no node is running")
         leading = [node for node in nodes if node.id == self.leader]
         others = [node for node in nodes if node.id != self.leader]
         if leader is None:
@@ -113,8 +128,14 @@ class Field:
         return self.rng.choice((leading if leader else others) or nodes)
 
     @contextmanager
-    def striking(self, kind: str, *members: str, down: bool = True) -> Iterator[Struck]:
-        """Record a fault for the duration of the `with` block, and mark its members as down if `down` is set."""
+    def striking(self, kind: str, *members: str, down: bool = True, event: str = "") -> Iterator[Struck]:
+        """Announce a fault, record it for the duration of the `with` block, and mark its members as down if `down` is set.
+
+        `event` replaces the kind's usual sentence.
+        """
+        if event := event or self.events.get(kind, ""):
+            names = (f"{member} (the leader)" if member == self.leader else member for member in members)
+            self.say(f"{kind}: {event.format(' and '.join(names))}")
         struck = Struck(kind, members, time.monotonic(), led=self.leader in members, down=down)
         self.struck.append(struck)
         if down:

@@ -1,4 +1,4 @@
-"""Sets up the environment that some faults need before the members start: fake clocks, small disks and a descriptor limit.
+"""Sets up the environment that some faults need before the members start: fake clocks, small disks, a descriptor limit, host names.
 
 Only the parts that the selected faults need are created.
 
@@ -8,6 +8,7 @@ Only the parts that the selected faults need are created.
 - **Disks**: each member's data directory is a small loop-mounted ext4 image, so a full disk produces the kernel's real
   behaviour for directory entries, blocks and partial writes. Writes are synced through both file systems.
 - **Files**: each member is started under `prlimit`, so that clients can open more connections than it has descriptors.
+- **Names**: the members find each other by names in a private hosts file (`scripts.tools.servers.names`).
 
 The `missing_*` functions report what this machine does not support, so that the verdict can name those faults.
 """
@@ -27,6 +28,8 @@ from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+
+from scripts.tools.servers.names import Names, private_names
 
 FAKETIME = ("/usr/lib/*/faketime/libfaketimeMT.so.1", "/usr/local/lib/faketime/libfaketimeMT.so.1")
 DISK_BYTES = 1536 << 20  # Room for three snapshots of a one-hour run. The backing file is sparse.
@@ -49,6 +52,7 @@ class Stage:
     disks: dict[str, Path] = field(default_factory=dict)  # Mount point of each member's small disk.
     under: tuple[str, ...] = ()  # Command prefix for starting a member.
     faketime: str = ""
+    names: Names | None = None
 
     def environment_of(self, member: str) -> Mapping[str, str]:
         """Return the extra environment variables for the member's process."""
@@ -87,8 +91,10 @@ def keep_mounts_to_ourselves() -> None:
 
 
 @contextmanager
-def staged(folder: Path, members: list[str], *, clocks: bool, disks: bool, files: bool) -> Iterator[Stage]:
-    """Create the requested fake clocks, disks and descriptor limit for a cluster in `folder`. The disks are removed on exit."""
+def staged(
+    folder: Path, members: list[str], *, clocks: bool, disks: bool, files: bool, names: bool = False
+) -> Iterator[Stage]:
+    """Create the requested fake clocks, disks, descriptor limit and names for a cluster in `folder`. The disks are removed on exit."""
     stage = Stage()
     with ExitStack() as stack:
         if clocks:
@@ -101,6 +107,9 @@ def staged(folder: Path, members: list[str], *, clocks: bool, disks: bool, files
                 stage.disks[member] = stack.enter_context(_small_disk(folder, member))
         if files:
             stage.under = ("prlimit", f"--nofile={MAX_FILES}:{MAX_FILES}")
+        if names:
+            stage.names = stack.enter_context(private_names(folder))
+            stage.under += stage.names.under
         yield stage
 
 

@@ -111,6 +111,7 @@ def write_results(folder: Path, plan: Plan, outcome: Outcome) -> dict[str, Any]:
     result = {
         **verdict.figures(),
         "plan": asdict(plan),
+        "latency_judged": "Fast" not in verdict.not_judged,
         "machine": targets.machine(),
         "plain_fsync": plain_fsync.is_needed(),
         "requirements": [row._asdict() for row in outcome.rows],

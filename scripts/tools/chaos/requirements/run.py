@@ -16,6 +16,7 @@ from pathlib import Path
 
 from scripts.tools.chaos import checker
 from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Struck
+from scripts.tools.chaos.narration import say
 from scripts.tools.chaos.people import Diary, Storm
 from scripts.tools.chaos.requirements import plain_fsync, table
 from scripts.tools.chaos.requirements.load import SPACE_RULES, Load
@@ -76,8 +77,7 @@ class Faults:
 
     def say(self, text: str) -> None:
         """Print an event with the time since the load began."""
-        minutes, seconds = divmod(int(time.monotonic() - self.began), 60)
-        print(f"{minutes}:{seconds:02}  {text}", flush=True)
+        say(self.began, text)
 
     async def inject_all(self) -> None:
         """Inject every fault. Raises TimeoutError or RuntimeError if the cluster does not recover from one."""

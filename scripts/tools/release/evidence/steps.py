@@ -93,6 +93,8 @@ def _chaos_shortfall() -> str:
     needed = MIN_FAULTS_PER_MINUTE * run["seconds"] / 60
     if faults < needed:
         return f"the run had {faults} of {needed:g} faults"
+    if missing := [kind for kind in run["possible_faults"] if kind not in run["faults"]]:
+        return f"the run did not inject {', '.join(missing)}"
     return ""
 
 

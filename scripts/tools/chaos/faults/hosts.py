@@ -1,0 +1,113 @@
+"""Faults of the services around a node: the name server and the log collector."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from io import FileIO
+
+import aiohttp
+
+from scripts.tools.chaos.faults.fault_context import READY_SECONDS, Field, again
+from scripts.tools.chaos.people import ATTEMPT_SECONDS
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess
+from scripts.tools.servers.names import name_of
+
+PILE_UP_SECONDS = (
+    12.0  # Longer than a look-up takes to time out, so that abandoned look-ups could fill a pool.
+)
+REJOINED_SECONDS = 5.0  # Time allowed for a restarted node to become ready once it has loaded its data.
+FILLER = b"\0"
+
+
+async def dead_name(at: Field, seconds: float) -> None:
+    """Kill a node and let look-ups of its name time out. The survivors must then connect to each other anew."""
+    names = at.stage.names
+    assert names is not None
+    node = at.victim()
+    with at.striking("dead-name", node.id):
+        address = names.remove(name_of(node.id))
+        node.kill()
+        try:
+            await asyncio.sleep(PILE_UP_SECONDS)
+            survivor = at.victim()
+            if at.one_at_a_time:
+                at.say(f"dead-name: the connections of {survivor.id} to the other nodes are reset")
+                for wire in at.network.among(lambda *ends: survivor.id in ends):
+                    wire.break_connections()
+            else:
+                await _restart(at, survivor)
+            await asyncio.sleep(max(seconds, REJOINED_SECONDS))
+        finally:
+            names.add(name_of(node.id), address)
+            await again(at, list(at.cluster))
+
+
+async def _restart(at: Field, node: NodeProcess) -> None:
+    async def has_loaded() -> bool:
+        return await at.cluster.status(node) is not None
+
+    with at.striking("dead-name", node.id, event="{} is killed and restarts meanwhile"):
+        node.kill()
+        node.start()
+        await at.cluster.wait_until(has_loaded, READY_SECONDS, f"{node.id} does not start")
+        loaded_at = time.monotonic()
+        await again(at, [node])
+    if (seconds := time.monotonic() - loaded_at) > REJOINED_SECONDS:
+        at.verdict.timing.append(
+            f"{node.id} took {seconds:.1f} s to rejoin while another node's name was dead"
+        )
+
+
+async def stalled_log(at: Field, seconds: float) -> None:
+    """Restart a node with its log in a pipe, and fill the pipe. The node must go on answering, and must obey SIGTERM."""
+    node = at.victim()
+    with at.striking("stalled-log", node.id):
+        try:
+            await node.terminate()
+            with _logging_to_pipe(node) as pipe:
+                await again(at, [node])
+                while pipe.write(FILLER):  # Byte by byte, so that not even a short line fits.
+                    pass
+                await _probe(at, node, seconds)
+                if status := await node.terminate():
+                    at.verdict.behaviour.append(
+                        f"{node.id} exited with status {status} while its log was not read"
+                    )
+        finally:
+            node.kill()
+            await again(at, [node])
+
+
+@contextmanager
+def _logging_to_pipe(node: NodeProcess) -> Iterator[FileIO]:
+    """Redirect the output of the node's next starts into a named pipe, and yield the pipe. Its lines join the node's log at the end."""
+    path, under = node.log.with_suffix(".pipe"), node.under
+    os.mkfifo(path)
+    node.under = ("sh", "-c", 'exec "$@" > "$0" 2>&1', str(path), *under)
+    with FileIO(os.open(path, os.O_RDWR | os.O_NONBLOCK), "r+") as pipe:
+        try:
+            yield pipe
+        finally:
+            node.under = under
+            path.unlink()
+            with node.log.open("ab") as log:
+                log.write((pipe.read() or b"").replace(FILLER, b""))
+
+
+async def _probe(at: Field, node: NodeProcess, seconds: float) -> None:
+    """Log in, which the node logs, and ask again after `seconds`. Both requests must be answered in time."""
+    session = at.cluster.session
+    timeout = aiohttp.ClientTimeout(total=ATTEMPT_SECONDS)
+    body = {"login": ADMIN_LOGIN, "password": ADMIN_PASSWORD}
+    try:
+        async with session.post(f"{node.url}/api/v1/auth/login", json=body, timeout=timeout) as response:
+            response.raise_for_status()
+        await asyncio.sleep(seconds)
+        async with session.get(f"{node.url}/readyz", timeout=timeout) as response:
+            response.raise_for_status()
+    except (aiohttp.ClientError, TimeoutError) as error:
+        at.verdict.behaviour.append(f"{node.id} did not answer while its log was not read: {error!r}")
