@@ -50,7 +50,7 @@ def test_unacknowledged_entries_are_limited_to_one_window() -> None:
     """With a full send window the leader sends only heartbeats. Each acknowledgement releases more entries until the follower
     has caught up.
 
-    See guard F13 in docs/internals/consensus.md.
+    See guard G13 in docs/internals/consensus.md.
     """
     table = Table()
     leader, away = behind(table)

@@ -137,7 +137,7 @@ def test_vote_survives_restart(keep_votes: bool) -> None:
 def test_vote_is_sent_only_after_it_is_durable() -> None:
     """The journal frame that records the vote is ready together with the vote message, so the frame can be synced first.
 
-    See guard F7 in docs/internals/consensus.md.
+    See guard G7 in docs/internals/consensus.md.
     """
     table = Table()
     term = campaign(table, "n1")
@@ -189,7 +189,7 @@ def _votes_counted_plainly(core: Core) -> None:
 def test_duplicated_vote_is_counted_once(guarded: bool) -> None:
     """A vote that is delivered several times counts once. Control: if duplicates are counted, two of five voters elect a leader.
 
-    See guard F5 in docs/internals/consensus.md and H21 in scripts/tools/planted_defects.
+    See guard G5 in docs/internals/consensus.md and H21 in scripts/tools/planted_defects.
     """
     table = Table(5)
     campaign(table, "n1")
@@ -221,7 +221,7 @@ def test_isolated_member_rejoins_without_raising_the_term(guarded: bool) -> None
     """Pre-vote keeps an isolated member from raising its term. Control: without pre-vote the member rejoins with a higher term
     and deposes the healthy leader.
 
-    See guard F6 in docs/internals/consensus.md and H10 in scripts/tools/planted_defects.
+    See guard G6 in docs/internals/consensus.md and H10 in scripts/tools/planted_defects.
     """
     table = Table()
     leader = table.bootstrapped()
@@ -310,7 +310,7 @@ def failover_seconds(members: int, seed: int, kill: Callable[[Table, str], None]
 def test_closed_leader_connection_triggers_immediate_failover() -> None:
     """A killed leader's connections close, and a successor is elected within 100 ms. Control: failover from a silent leader takes longer.
 
-    See guard F12 in docs/internals/consensus.md.
+    See guard G12 in docs/internals/consensus.md.
     """
     for members in (3, 5):
         broken = [failover_seconds(members, seed, Table.crash) for seed in range(20)]
@@ -336,7 +336,7 @@ def test_one_closed_connection_does_not_depose_leader() -> None:
 def test_message_from_old_term_is_answered_with_current_term_and_sender_steps_down() -> None:
     """Entries, vote requests and heartbeats from an old term are answered with the current term, which deposes the old leader.
 
-    See guard F4 in docs/internals/consensus.md.
+    See guard G4 in docs/internals/consensus.md.
     """
     table = Table(5)
     old = table.bootstrapped()

@@ -1,6 +1,6 @@
 """When two voters form a majority, a follower commits the entries that it acknowledges, and reads stay linearizable.
 
-See guard F14 in docs/internals/consensus.md.
+See guard G14 in docs/internals/consensus.md.
 """
 
 from __future__ import annotations

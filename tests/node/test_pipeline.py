@@ -160,7 +160,7 @@ def with_journal() -> Bench:
 def test_ack_is_sent_only_after_its_journal_frame_is_synced() -> None:
     """An acknowledgement waits until the entries that it covers are durable.
 
-    See guard F7 in docs/internals/consensus.md.
+    See guard G7 in docs/internals/consensus.md.
     """
     bench = Bench()
     bench.sync()

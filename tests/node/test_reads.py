@@ -26,7 +26,7 @@ __all__ = ["real_clock_afterwards"]
 def test_read_on_any_member_sees_all_acknowledged_writes(members: int) -> None:
     """Each member is read right after another member has acknowledged a write.
 
-    See guard F8 in docs/internals/consensus.md.
+    See guard G8 in docs/internals/consensus.md.
     """
     table = Table(members)
     table.bootstrapped()
@@ -75,7 +75,7 @@ def _unproven(core: Core) -> None:
 def test_deposed_leader_serves_no_stale_read(guarded: bool) -> None:
     """An isolated leader has been replaced but has not stepped down. Control: without a quorum check it serves a stale read.
 
-    See guard F8 in docs/internals/consensus.md and H6 in scripts/tools/planted_defects.
+    See guard G8 in docs/internals/consensus.md and H6 in scripts/tools/planted_defects.
     """
     table = Table()
     old = table.bootstrapped()

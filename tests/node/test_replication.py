@@ -1,6 +1,6 @@
 """Tests of replication: acknowledged writes survive reordered, duplicated and stale messages.
 
-PySyncObj's own rules lose acknowledged writes, so the node adds guards, which `docs/internals/consensus.md` lists as F1 to F14.
+PySyncObj's own rules lose acknowledged writes, so the node adds guards, which `docs/internals/consensus.md` lists as G1 to G14.
 Each guard is tested with a scenario that needs it, and a control case disables the guard to show the damage.
 """
 
@@ -47,7 +47,7 @@ def propose(table: Table, leader: Core, *payloads: bytes) -> None:
 def test_ack_from_earlier_term_does_not_commit(guarded: bool) -> None:
     """An ack from the leader's first term arrives two terms later. Control: counting it loses an acknowledged write.
 
-    See guard F1 in docs/internals/consensus.md and H3 in scripts/tools/planted_defects.
+    See guard G1 in docs/internals/consensus.md and H3 in scripts/tools/planted_defects.
     """
     table = Table(5)
     leader = table.bootstrapped("n1")
@@ -103,7 +103,7 @@ def test_ack_from_earlier_term_does_not_commit(guarded: bool) -> None:
 def test_ack_beyond_leaders_log_raises_protocol_error() -> None:
     """A follower cannot have entries that the leader lacks, so such an acknowledgement means that the peer is faulty.
 
-    See guard F1 in docs/internals/consensus.md.
+    See guard G1 in docs/internals/consensus.md.
     """
     table = Table()
     leader = table.bootstrapped()
@@ -175,7 +175,7 @@ def _neutralised(core: Core) -> None:
 def test_resent_append_does_not_truncate_matching_entries(start: int, end: int, guarded: bool) -> None:
     """A duplicate of an old message leaves newer entries intact. Control: without the guard they are truncated.
 
-    See guard F2 in docs/internals/consensus.md and H4 in scripts/tools/planted_defects.
+    See guard G2 in docs/internals/consensus.md and H4 in scripts/tools/planted_defects.
     """
     table, node = follower()
     log = log_of(10)
@@ -194,7 +194,7 @@ def test_resent_append_does_not_truncate_matching_entries(start: int, end: int, 
 def test_ack_and_commit_index_cover_only_entries_verified_by_message() -> None:
     """For an old, short message, neither the acknowledgement nor the commit index goes beyond the message's last entry.
 
-    See guards F2 and F3 in docs/internals/consensus.md.
+    See guards G2 and G3 in docs/internals/consensus.md.
     """
     table, node = follower()
     log = log_of(10)
@@ -214,7 +214,7 @@ def test_ack_and_commit_index_cover_only_entries_verified_by_message() -> None:
 def test_overlapping_append_adds_only_new_entries() -> None:
     """If the follower already has some of the entries, it appends the rest and truncates nothing.
 
-    See guard F2 in docs/internals/consensus.md.
+    See guard G2 in docs/internals/consensus.md.
     """
     table, node = follower()
     log = log_of(10)
@@ -239,7 +239,7 @@ def test_conflicting_entries_are_replaced_from_first_conflict() -> None:
 def test_unverified_log_tail_is_never_committed() -> None:
     """A mismatching or empty message never advances the commit index over entries that it has not verified.
 
-    See guard F3 in docs/internals/consensus.md and H15 in scripts/tools/planted_defects.
+    See guard G3 in docs/internals/consensus.md and H15 in scripts/tools/planted_defects.
     """
     table, node = follower()
     stale = log_of(10)
@@ -333,7 +333,7 @@ def test_invalid_entries_in_append_raise_protocol_error(entries: list[Entry]) ->
 def test_consensus_library_does_not_forward_proposals() -> None:
     """PySyncObj drops a proposal made on a non-leader. The originating node itself resends the command to the next leader.
 
-    See guard F9 in docs/internals/consensus.md.
+    See guard G9 in docs/internals/consensus.md.
     """
     table = Table()
     leader = table.bootstrapped()
@@ -350,7 +350,7 @@ def test_consensus_library_does_not_forward_proposals() -> None:
 def _resets_counted_plainly(table: Table) -> None:
     """Make every rejected append, even a stale one, rewind the leader by one entry.
 
-    This disables guard F10 of docs/internals/consensus.md.
+    This disables guard G10 of docs/internals/consensus.md.
     """
     for core in table.cores():
         guard = core.guard
@@ -380,7 +380,7 @@ def _resets_counted_plainly(table: Table) -> None:
 def test_divergent_follower_catches_up_under_load(guarded: bool) -> None:
     """A follower replaces 300 divergent entries with 300 new entries, under continuous writes and network latency.
 
-    Control: if every rejection rewinds the leader by one entry, backtracking takes far longer. See guard F10 in
+    Control: if every rejection rewinds the leader by one entry, backtracking takes far longer. See guard G10 in
     docs/internals/consensus.md and H16 in scripts/tools/planted_defects.
     """
     table = Table()
@@ -439,7 +439,7 @@ def snapshot_into(table: Table, node_id: str, leader: Core) -> None:
 def test_follower_awaiting_snapshot_causes_little_traffic() -> None:
     """A follower behind the trimmed log is hidden from PySyncObj until it has a snapshot. The other members keep serving.
 
-    See guard F11 in docs/internals/consensus.md and H17 in scripts/tools/planted_defects.
+    See guard G11 in docs/internals/consensus.md and H17 in scripts/tools/planted_defects.
     """
     table = Table()
     leader = table.bootstrapped()

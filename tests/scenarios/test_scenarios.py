@@ -70,7 +70,7 @@ def test_scenario_fails_without_its_safeguard(name: str, tamper: Tamper) -> None
 
 @pytest.mark.parametrize("name", ["commit_needs_disks", "leader_disk_slow"])
 def test_scenario_fails_when_effects_do_not_wait_for_disk_sync(name: str) -> None:
-    """The scenario detects messages sent before the data that they depend on is durable (F7 in docs/internals/consensus.md)."""
+    """The scenario detects messages sent before the data that they depend on is durable (G7 in docs/internals/consensus.md)."""
 
     def ungated(world: World) -> None:
         world.ungated = True

@@ -16,7 +16,7 @@ Tamper = Callable[[Core], None]
 
 
 def votes_without_voters(core: Core) -> None:
-    """Disable safeguard F5, so that duplicate votes from one voter are all counted."""
+    """Disable safeguard G5, so that duplicate votes from one voter are all counted."""
 
     def on_vote(_peer_id: str, message: m.Vote) -> None:
         core.guard.engine.feed(_peer_id, {"type": "response_vote", "term": message.term})
@@ -34,7 +34,7 @@ def votes_forgotten(core: Core) -> None:
 
 
 def acknowledgements_without_terms(core: Core) -> None:
-    """Disable safeguard F1, so that AppendEntries acknowledgements from earlier terms are counted."""
+    """Disable safeguard G1, so that AppendEntries acknowledgements from earlier terms are counted."""
     guarded = core.guard.on_append_answer
 
     def on_append_answer(peer_id: str, message: m.AppendAnswer) -> bool:
@@ -75,7 +75,7 @@ def incomplete_logs_agreed_to(core: Core) -> None:
 
 
 def matching_entries_truncated(core: Core) -> None:
-    """Disable safeguard F2, so that AppendEntries truncates the follower's later entries even if they do not conflict."""
+    """Disable safeguard G2, so that AppendEntries truncates the follower's later entries even if they do not conflict."""
 
     def strip(message: m.AppendEntries) -> tuple[int, int, list[Entry]]:
         return message.previous_index, message.previous_term, message.entries
@@ -84,19 +84,19 @@ def matching_entries_truncated(core: Core) -> None:
 
 
 def term_notices_unheard(core: Core) -> None:
-    """Disable safeguard F4, so that a member ignores notices that its term is stale."""
+    """Disable safeguard G4, so that a member ignores notices that its term is stale."""
     core.guard.on_term_notice = lambda _peer_id, _message: None  # type: ignore[method-assign,assignment]
 
 
 def campaigns_without_pre_vote(core: Core) -> None:
-    """Disable safeguard F6 (pre-vote), so that the Raft library campaigns whenever its own election timer fires."""
+    """Disable safeguard G6 (pre-vote), so that the Raft library campaigns whenever its own election timer fires."""
     for peer_id in core.others:
         core.guard.engine.show(peer_id)
     core.elections.sync_visible_peers = lambda: None  # type: ignore[method-assign]
 
 
 def in_sight_after_stepping_down(core: Core) -> None:
-    """Weaken safeguard F6 (pre-vote): after a leader steps down, the Raft library can still reach its peers until the turn ends."""
+    """Weaken safeguard G6 (pre-vote): after a leader steps down, the Raft library can still reach its peers until the turn ends."""
     hide = core.guard.engine.hide
 
     def hide_later(peer_id: str) -> None:
@@ -107,7 +107,7 @@ def in_sight_after_stepping_down(core: Core) -> None:
 
 
 def reads_without_proof(core: Core) -> None:
-    """Disable safeguard F8, so that a leader serves reads without confirming its leadership with a quorum."""
+    """Disable safeguard G8, so that a leader serves reads without confirming its leadership with a quorum."""
 
     def request(on_index: Callable[[int], None], _own_term_applied: bool, _now: float) -> None:
         on_index(core.guard.commit_index if core.guard.leading else -1)
@@ -116,7 +116,7 @@ def reads_without_proof(core: Core) -> None:
 
 
 def reads_join_the_round_under_way(core: Core) -> None:
-    """Weaken safeguard F8, so that a read joins a ReadIndex round that began before the read arrived."""
+    """Weaken safeguard G8, so that a read joins a ReadIndex round that began before the read arrived."""
     reads, guarded = core.leader_reads, core.leader_reads.request
 
     def request(on_index: Callable[[int], None], own_term_applied: bool, now: float) -> None:
@@ -129,7 +129,7 @@ def reads_join_the_round_under_way(core: Core) -> None:
 
 
 def any_question_is_a_majority(core: Core) -> None:
-    """Weaken safeguard F8, so that the leader treats any read request in its own term as confirmation by a quorum."""
+    """Weaken safeguard G8, so that the leader treats any read request in its own term as confirmation by a quorum."""
     guarded = core.leader_reads.on_request
 
     def on_request(peer_id: str, message: m.ReadRequest, own_term_applied: bool, now: float) -> bool:
@@ -142,7 +142,7 @@ def any_question_is_a_majority(core: Core) -> None:
 
 
 def every_rejection_rewinds(core: Core) -> None:
-    """Disable safeguard F10, so that even a stale AppendEntries rejection rewinds the leader's next index."""
+    """Disable safeguard G10, so that even a stale AppendEntries rejection rewinds the leader's next index."""
 
     def on_append_answer(peer_id: str, message: m.AppendAnswer) -> bool:
         core.guard.engine.feed(
@@ -160,7 +160,7 @@ def every_rejection_rewinds(core: Core) -> None:
 
 
 def broken_links_unnoticed(core: Core) -> None:
-    """Disable safeguard F12 (fast failover), so that a member ignores a peer's closed connection."""
+    """Disable safeguard G12 (fast failover), so that a member ignores a peer's closed connection."""
     core.peer_silent = lambda _peer_id: None  # type: ignore[method-assign,assignment]
 
 
