@@ -10,7 +10,8 @@ from collections import deque
 from time import monotonic, thread_time
 from typing import TYPE_CHECKING, Any
 
-from deskraft.node.raft.core import MAX_ENTRIES_IN_FLIGHT, Core
+from deskraft.node.raft.core import Core
+from deskraft.node.raft.proposer import MAX_ENTRIES_IN_FLIGHT
 from deskraft.node.runtime.histogram import Histogram
 from deskraft.node.runtime.logs import request_id_of
 from deskraft.statemachine.state import Applied

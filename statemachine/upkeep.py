@@ -1,7 +1,7 @@
 """The work that a log entry does besides its commands: expiry, unfinished erasures, timers and the archive sweep.
 
 Time comes only from the log: timers fire on an entry's timestamp, never on a local clock. The leader proposes an empty entry
-when work is due and no other entry arrives (`node/raft/core.py`). `fire_timers` fires the timers that are due at the timestamp
+when work is due and no other entry arrives (`node/raft/proposer.py`). `fire_timers` fires the timers that are due at the timestamp
 of *any* entry, before its commands. So each timer fires once, at the same index on every member, under any leader.
 
 One entry fires at most MAX_DUE_PER_ENTRY timers, and from version 3 on no more than its work budget allows (`budget.py`). The

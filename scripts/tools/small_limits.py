@@ -23,7 +23,7 @@ CHUNK_SHARE: Final = 0.7
 # Constants that limit how much work is done at once, with the small values to try. No value may change the outcome.
 CHUNKS: Final[Mapping[str, tuple[int, ...]]] = {
     "deskraft.node.raft.core.APPLY_COMMANDS_PER_STEP": SIZES,
-    "deskraft.node.raft.core.MAX_ENTRIES_IN_FLIGHT": SIZES,
+    "deskraft.node.raft.proposer.MAX_ENTRIES_IN_FLIGHT": SIZES,
     "deskraft.node.delivery.sink_scheduler.LAZY_EVENTS": SIZES,
     "deskraft.node.delivery.sink_scheduler.MAX_AHEAD": SIZES,
     "deskraft.node.delivery.sink_scheduler.MAX_EXAMINED": SIZES,

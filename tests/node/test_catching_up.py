@@ -10,11 +10,12 @@ from deskraft.node.raft import core as core_module
 from deskraft.node.raft import guards as guard_module
 from deskraft.node.raft import log as journal_module
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.core import MAX_BYTES_IN_FLIGHT, UNSPACED_ENTRIES, Core
+from deskraft.node.raft.core import Core
 from deskraft.node.raft.guards import WINDOW_BYTES
 from deskraft.node.raft.log import FIRST_ENTRY, MESSAGE_BYTES, RaftLog
 from deskraft.node.raft.membership import Change
 from deskraft.node.raft.proposals import MAX_BATCH_BYTES, MAX_COMMAND_BYTES
+from deskraft.node.raft.proposer import MAX_BYTES_IN_FLIGHT, UNSPACED_ENTRIES
 from deskraft.node.transport.connection import MAX_UNSENT_BYTES
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
 

@@ -108,7 +108,7 @@ def test_no_other_module_assigns_to_core_attributes():
     "source",
     [
         "core.draining = core.stopping = True",
-        "core.bytes_since_snapshot -= 1",
+        "core.entries_applied -= 1",
         "self._pipeline.core.rests = False",
         "count, self._core.state = 1, None",
         "table.core('n1').journal = None",

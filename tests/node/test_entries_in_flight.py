@@ -9,9 +9,10 @@ import time
 
 import pytest
 
-from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
-from deskraft.node.raft.core import FULL_ENTRY_COMMANDS, MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES, Core
+from deskraft.node.raft import proposer
+from deskraft.node.raft.core import Core
+from deskraft.node.raft.proposer import FULL_ENTRY_COMMANDS, MAX_ENTRIES_IN_FLIGHT, UNSPACED_ENTRIES
 from deskraft.node.runtime.linger import WINDOW_SECONDS, Linger, runnable_seconds
 from scripts.tools.members import harness
 from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
@@ -122,7 +123,7 @@ def test_entries_in_flight_are_limited() -> None:
 
 
 def test_bytes_in_flight_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(core_module, "MAX_BYTES_IN_FLIGHT", 40_000)
+    monkeypatch.setattr(proposer, "MAX_BYTES_IN_FLIGHT", 40_000)
     table = Table()
     assert in_flight_after(table, table.bootstrapped(), 10, 0.01, "x" * 10_000) == 4
 

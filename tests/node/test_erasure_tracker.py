@@ -11,8 +11,7 @@ from typing import Any, cast
 
 import pytest
 
-from deskraft.node.raft import core as core_module
-from deskraft.node.raft import erased_entries
+from deskraft.node.raft import erased_entries, proposer
 from deskraft.node.raft.erased_entries import SETTLED_MS, settled_ms
 from deskraft.node.raft.log import RaftLog
 from deskraft.node.storage import erasure
@@ -56,7 +55,7 @@ def traces(folder: Path) -> set[tuple[str, bytes]]:
 @pytest.fixture
 async def trio(skipped_waits: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Trio]:
     """Yield three members that purge erased data within a second instead of after half an hour."""
-    for module in (erased_entries, core_module):
+    for module in (erased_entries, proposer):
         monkeypatch.setattr(module, "SETTLED_MS", 50)
     monkeypatch.setattr(erasure, "PURGE_AFTER_MS", 200)
     monkeypatch.setattr(erasure, "FORGOTTEN_WITHIN_MS", 400)

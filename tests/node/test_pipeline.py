@@ -14,8 +14,7 @@ import pytest
 from deskraft.node import pipeline
 from deskraft.node.errors import FailStopError
 from deskraft.node.pipeline import OnJournal, OnThread, Pipeline, Sequence, Work
-from deskraft.node.raft import consistency_check, engine
-from deskraft.node.raft import core as core_module
+from deskraft.node.raft import consistency_check, engine, log_budget
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.log import NO_OP, Entry
 from deskraft.node.raft.membership import ConfigurationAt, Introduction, bootstrap_configuration
@@ -594,11 +593,11 @@ def test_large_snapshots_are_deleted_off_the_journal_thread(
     assert {type(work) for work, files in seen if files > snapshot_files.KEPT} == {OnThread}
 
 
-@pytest.mark.parametrize(("users", "budget"), [(0, 100), (2, 2 * core_module.ROW_BYTES)])
+@pytest.mark.parametrize(("users", "budget"), [(0, 100), (2, 2 * log_budget.ROW_BYTES)])
 def test_in_memory_log_is_bounded_by_state_size(
     monkeypatch: pytest.MonkeyPatch, users: int, budget: int
 ) -> None:
-    monkeypatch.setattr(core_module, "MIN_LOG_BUDGET_BYTES", 100)
+    monkeypatch.setattr(log_budget, "MIN_LOG_BUDGET_BYTES", 100)
     bench = Bench()
     core = bench.pipeline.core
     for name in "ab"[:users]:

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 import pytest
 
-from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.raft import proposals as requests_module
+from deskraft.node.raft import proposer
 from deskraft.node.raft.command_costs import INITIAL_WINDOW
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.effects import Send
@@ -415,7 +415,7 @@ def test_overloaded_leader_eventually_serves_all_retrying_callers(monkeypatch: p
 
     If the queue kept commands whose callers had timed out, only the first few callers would ever succeed.
     """
-    monkeypatch.setattr(core_module, "MAX_ENTRIES_IN_FLIGHT", 1)
+    monkeypatch.setattr(proposer, "MAX_ENTRIES_IN_FLIGHT", 1)
     monkeypatch.setattr(requests_module, "MAX_BATCH_COMMANDS", 1)
     table = Table()
     leader = table.bootstrapped()

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from deskraft.node import member as member_module
-from deskraft.node.raft import core as core_module
+from deskraft.node.raft import log_budget
 from deskraft.node.raft.backlog_throttle import BacklogThrottle
 from deskraft.node.raft.membership import Change
 from deskraft.node.replica import UnavailableError
@@ -73,7 +73,7 @@ async def test_moved_member_is_dialled_at_its_address_in_the_log(trio: Trio) -> 
 async def test_snapshots_keep_the_replay_at_a_restart_short(
     trio: Trio, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(core_module, "MIN_REPLAY_BUDGET", 40)
+    monkeypatch.setattr(log_budget, "MIN_REPLAY_BUDGET", 40)
     await trio.start()
     await trio.bootstrapped()
     for number in range(60):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from deskraft.node.raft import core as core_module
+from deskraft.node.raft import proposer
 from scripts.tools.scenarios import clients, expectations, operators, steps
 from scripts.tools.scenarios.controls import CONTROLS, Tamper
 from scripts.tools.scenarios.scenario import (
@@ -140,9 +140,9 @@ def test_invalid_scenario_line_is_reported(tmp_path: Path, line: str) -> None:
 
 def test_scenario_restores_changed_limits() -> None:
     """A Raft core limit that a scenario overrides has its original value after the scenario."""
-    before = core_module.MAX_ENTRIES_IN_FLIGHT
+    before = proposer.MAX_ENTRIES_IN_FLIGHT
     Scenario(FOLDER / "walk_back.txt").play()
-    assert before == core_module.MAX_ENTRIES_IN_FLIGHT
+    assert before == proposer.MAX_ENTRIES_IN_FLIGHT
     play = Play()
     play.world.close()
 

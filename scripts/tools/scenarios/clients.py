@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from deskraft.node.raft import command_costs, engine, proposals
+from deskraft.node.raft import command_costs, engine, proposals, proposer
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft.core import Core
 from deskraft.statemachine.accounts.registration.model import RegisterUser
@@ -122,8 +122,8 @@ def read(play: Play, member: str, read: str) -> None:
 @_sentence("a leader may have {number} entries in flight")
 def in_flight(play: Play, number: int) -> None:
     """Limits the leader's entries in flight; further commands share the next entry. Admission control is relaxed."""
-    play.world.patch(core_module, "MAX_ENTRIES_IN_FLIGHT", number)
-    play.world.patch(core_module, "UNSPACED_ENTRIES", number)
+    play.world.patch(proposer, "MAX_ENTRIES_IN_FLIGHT", number)
+    play.world.patch(proposer, "UNSPACED_ENTRIES", number)
     play.world.patch(command_costs, "INITIAL_WINDOW", command_costs.MAX_WINDOW)
     play.world.patch(proposals, "ACCOUNT_SECONDS", 10)
 
