@@ -50,6 +50,7 @@ class Employee:
     sessions: list[str] = field(default_factory=list, repr=False)
     runs_front_desk: bool = False
     is_administrator: bool = False
+    is_id_passed_on: bool = False
     is_unblocked: bool = False  # An administrator has let this leaver in again.
     unusual_status: str = ""  # A status that the import cannot know.
     applied: tuple = ()  # The `cells` of the last list that did not hold this person.
@@ -196,15 +197,12 @@ class Office:
         self.hire(name, leaver.address if takes_mailbox else "")
         self.people[-1].employee_id = leaver.employee_id
         leaver.is_listed = False
+        leaver.is_id_passed_on = True
         self.may_ask = True
 
     def is_id_free(self, leaver):
         was_blocked = is_blocked(self.state, leaver.user_id) or leaver.is_unblocked
-        return was_blocked and not self.is_id_passed_on(leaver)
-
-    def is_id_passed_on(self, person):
-        later = self.people[self.people.index(person) + 1 :]
-        return any(other.employee_id == person.employee_id for other in later)
+        return was_blocked and not leaver.is_id_passed_on
 
     def names_under(self, employee_id):
         """Return the names that accounts have with this id. Nothing can tell apart two people who share both id and name."""
@@ -216,9 +214,7 @@ class Office:
         person.unusual_status = f"Code {self.number()}"
 
     def rehire(self):
-        leavers = [
-            person for person in self.people if not (person.works_here or self.is_id_passed_on(person))
-        ]
+        leavers = [person for person in self.people if not (person.works_here or person.is_id_passed_on)]
         for person in leavers[-1:]:
             self.move(person, self.fresh_address() if self.owner_of(person.address) else person.address)
             person.works_here = True
