@@ -43,9 +43,20 @@ class NodeLoop(Loop):
             return await connect(protocol_factory, host, port, **options)
         if options.get("ssl") and options.get("server_hostname") is None:
             options["server_hostname"] = host
-        infos = await self._resolver.look_up(Query(host, port))
-        ips = [ip_of(address) for *_, address in infos]
+        ips = await self._ips_of(host)
         return await connect_to_any(ips, lambda ip: connect(protocol_factory, ip, port, **options))
+
+    async def create_server(
+        self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any
+    ) -> Any:
+        """Resolve the host, and listen on all its addresses."""
+        if host and not is_ip(host):
+            host = await self._ips_of(host)
+        return await super().create_server(protocol_factory, host, port, **options)
+
+    async def _ips_of(self, host: str) -> list[str]:
+        infos = await self._resolver.look_up(Query(host, None))
+        return list(dict.fromkeys(ip_of(address) for *_, address in infos))
 
 
 async def connect_to_any(ips: Sequence[str], connect: Callable[[str], Awaitable[T]]) -> T:

@@ -181,8 +181,13 @@ async def test_web_and_api_work_behind_proxy(tmp_path: Path, name: str) -> None:
             assert answer.status == 200
             assert all("; Secure" in each for each in answer.headers.getall("Set-Cookie"))
             token = {"Authorization": f"Bearer {(await answer.json())['access_token']}"}
-        logged = [line for node in cluster for line in node.last_run() if "event=log-in " in line]
-        assert logged and all(f" address={BROWSER} " in line for line in logged), logged
+
+        async def log_ins() -> list[str]:
+            return [line for node in cluster for line in node.last_run() if "event=log-in " in line]
+
+        await cluster.wait_until(log_ins, PATIENCE_SECONDS, "the log-in is not logged")
+        logged = await log_ins()
+        assert all(f" address={BROWSER} " in line for line in logged), logged
         async with await request(people, "/metrics", {}) as answer:
             assert answer.status == 401, "a proxy on the host of a node must not publish its metrics"
 
