@@ -10,6 +10,7 @@ import click
 import msgspec
 
 from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
+from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.cli.people import named
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import (
@@ -67,6 +68,18 @@ def format_refusal(item: Placed | Occurrence | Moved | PreviewedDate) -> str:
         if at is not None:
             parts.append(f"{name} {at:%Y-%m-%d %H:%M %Z}")
     return f"{item.code} ({', '.join(parts)})" if parts else item.code
+
+
+async def _loses_plan_passes(client: Client, booking_id: str) -> bool:
+    """Return whether cancelling loses a refund in a unit of which the caller has a monthly plan."""
+    try:
+        preview = await client.passes.refund(booking_id)
+    except Refused:
+        return False  # The cancellation reports what is wrong.
+    if not preview.expired:
+        return False
+    own_passes = await client.passes.mine(limit=1)
+    return any(balance.plan and balance.unit == preview.unit for balance in own_passes.balances)
 
 
 def describe_booking(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
@@ -341,6 +354,8 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
             resolved_id = await typed_arguments.booking_id_or_seat(client, booking_id)
         else:
             resolved_id = (await typed_arguments.booking_at(client, booking_id, date, time)).id
+        if table_reading.is_interactive() and await _loses_plan_passes(client, resolved_id):
+            context.confirm("The passes that paid for it have expired, so you lose them. Cancel it anyway?")
         return await client.cancel(resolved_id, reason=reason)
 
     booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))
