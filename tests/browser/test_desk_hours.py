@@ -8,7 +8,10 @@ from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
+from tests.browser.test_admin import show
+from tests.browser.test_admin_maintenance import page as page
 from tests.browser.test_desk_plans import desk, submit
+from tests.browser.test_passes import require_passes
 
 
 async def sell_hours(node, plan=0):
@@ -91,8 +94,24 @@ async def test_member_is_asked_before_she_loses_last_months_hours(node, open_pag
         await expect(dialog).to_contain_text(warning)
         await dialog.get_by_role("button", name="Keep").click()
     await page.get_by_role("button", name="Days off").click()
+    await dialog.locator("[type=date]").first.fill("2026-12-27")
     await dialog.locator("[type=date]").last.fill("2027-01-05")
     await dialog.locator("button.danger").click()
     await expect(dialog).to_contain_text("for 2 of these bookings")
     await dialog.get_by_role("button", name="Cancel anyway").click()
     await expect(page.locator("[data-booking]").first).to_contain_text("11")
+
+
+async def test_new_group_policy_copies_the_switch_and_unusable_days_are_named(node, page):
+    await require_passes(node, 3)
+    admin = await node.admin()
+    await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
+    await show(page, "space?id=hq&tab=rules")
+    await page.get_by_role("switch", name="Charge desks by the hour").check()
+    await page.locator("details", has_text="Team").locator("summary").click()
+    await page.get_by_role("button", name="Edit: Team").click()
+    await submit(page)
+    await page.get_by_role("button", name="Save", exact=True).click()
+    await expect(page.locator("#toasts")).to_contain_text("Desk days can’t be spent by: alice.")
+    (team,) = (await good(await node.get(HQ, admin)))["space"]["group_policies"]
+    assert team["policy"]["desks_by_hour"]
