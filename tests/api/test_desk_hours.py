@@ -97,6 +97,18 @@ async def test_hours_of_a_no_show_pay_for_a_desk_again_but_not_for_a_room(office
     await office.book(2, 11, slots=2)
 
 
+async def test_handed_over_booking_keeps_the_hours_of_a_former_group(office):
+    await switch(office)
+    await office.grant(3, unit="desk_hour", group_id="team")
+    await office.book(2, slots=2)
+    await office.node.post(
+        f"{GROUPS}/team/members", {"remove": [office.alice_id, office.bob_id]}, office.admin
+    )
+    await office.post(f"/api/v1/admin/users/{office.alice_id}/transfer", {"to": "bob"})
+    (team,) = (await office.get(PASSES, office.admin))["items"]
+    assert team["balance"] == 1
+
+
 async def test_switch_and_grant_warn_of_a_unit_that_cannot_be_spent(office):
     assert unusable(await office.grant(2)) == []
     assert unusable(await office.grant(2, unit="desk_hour", group_id="team")) == [("team", "desk_hour")]

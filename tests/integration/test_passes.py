@@ -1,15 +1,18 @@
-"""Tests of prepaid passes on real nodes: a race for the last pass, and a leader kill during grants and bookings."""
+"""Tests of prepaid passes on real nodes: a race for the last pass, and a leader kill during grants, bookings and renewals."""
 
 from __future__ import annotations
 
 import asyncio
 from collections import Counter
+from datetime import timedelta
 from functools import partial
 
 import pytest
 
 from scripts.tools.chaos.passes import PASSES, TEAM, complaints
-from scripts.tools.cluster.arena import new_key, place, read, running_arena
+from scripts.tools.cluster.arena import Arena, new_key, place, read, running_arena
+from scripts.tools.cluster.clocks import Clock
+from scripts.tools.cluster.cluster import running_cluster
 
 
 @pytest.mark.timeout(180)
@@ -57,6 +60,29 @@ async def test_last_prepaid_pass_is_spent_once_and_failover_loses_no_pass(tmp_pa
             bookings = [each for person in people for each in await person.all_bookings(node)]
             assert complaints(balance, bookings, 31, 31) == []
             assert len(bookings) >= 21
+
+
+@pytest.mark.timeout(180)
+async def test_monthly_plans_renew_once_when_the_leader_dies_as_they_fall_due(tmp_path) -> None:
+    clock = Clock(tmp_path)
+    async with running_cluster(tmp_path, environment_of=lambda _: clock.environment) as cluster:
+        arena = Arena(cluster, seed=1)
+        await arena.fill()
+        for person in arena.people:
+            plan = {"user_id": person.user_id, "unit": "desk_hour", "amount": 40, "repeat": "monthly"}
+            assert (await arena.send(arena.admin, PASSES, plan)).status == 201
+        for renewals, delay in enumerate((0, 0.1), 1):
+            leader = await cluster.wait_for_leader()
+            clock.jump(timedelta(days=70))
+            await asyncio.sleep(delay)
+            leader.kill()
+            leader.start()
+            await cluster.wait_until_ready()
+            await arena.log_in_again()
+            lines = (await arena.everywhere(arena.admin, f"{PASSES}/ledger?limit=200"))["items"]
+            grants = Counter(line["user"]["id"] for line in lines if line["kind"] == "granted")
+            assert grants == {person.user_id: 1 + renewals for person in arena.people}
+        cluster.assert_no_traceback()
 
 
 @pytest.mark.parametrize(

@@ -99,8 +99,9 @@ def after_switch(state: State, before: SpaceRules, rules: SpaceRules) -> Iterato
     if _pricing(before) == _pricing(rules):
         return
     earlier = Spending(state, before)
-    keys = (key for key in state.passes.accounts if not earlier.is_unusable(key))
-    yield from Spending(state, rules).warnings(keys)
+    later = Spending(state, rules)
+    unusable = filter(later.is_unusable, state.passes.accounts)
+    yield from later.warnings(key for key in unusable if not earlier.is_unusable(key))
 
 
 def _pricing(rules: SpaceRules) -> object:

@@ -38,7 +38,7 @@ def _month_start(day: int) -> int:
 
 def renewed(tables: Tables, context: ApplyContext, plan: MonthlyPlan) -> MonthlyPlan:
     """Return a due plan as it is after its renewal. Months that were missed are skipped."""
-    context.work += RENEWAL_WORK + len(tables.zone_data)
+    context.work += RENEWAL_WORK + len(tables.zone_data) + len(tables.spaces.by_id) // 8
     now_cell = context.now_ms // CELL_MS
     offsets = _westernmost_zone(tables, now_cell) or ((0, plan.utc_offset),)
     today = EPOCH_DAY + (now_cell + offset_at(offsets, now_cell)) // CELLS_PER_DAY
@@ -50,7 +50,8 @@ def renewed(tables: Tables, context: ApplyContext, plan: MonthlyPlan) -> Monthly
 
 def _westernmost_zone(tables: Tables, cell: int) -> Offsets:
     """Return the offsets of the time zone in which a date ends last, because passes are valid in every space."""
-    zones = (tables.zone_data[name][-1].offsets for name in sorted(tables.zone_data))
+    in_use = {space.timezone for space in tables.spaces.by_id.values()}
+    zones = (tables.zone_data[name][-1].offsets for name in sorted(tables.zone_data) if name in in_use)
     return min(zones, key=lambda offsets: offset_at(offsets, cell), default=())
 
 

@@ -112,9 +112,9 @@ def _stop_plan(office: Office) -> Command:
     return StopPlan(TEAM)
 
 
-@timer(LOT_DUE, "every member's plan renews")
+@timer(LOT_DUE, "ten thousand plans renew")
 def _renew(office: Office) -> None:
-    for user_id in office.people[:10_000]:
+    for user_id in office.people[: office.size.table(10_000)]:
         _give_due_plan(office, AccountKey(user_id, "", "desk_hour"))
 
 
