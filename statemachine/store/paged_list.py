@@ -97,8 +97,9 @@ class Pages(Generic[T]):
 
     def purge(self, item: T) -> None:
         """Mark an item as deleted, so that it is skipped from now on. The item is matched by identity and must occur exactly once."""
-        self._gone.add(id(item))
-        self._length -= 1
+        if id(item) not in self._gone:
+            self._gone.add(id(item))
+            self._length -= 1
 
     def compact(self) -> None:
         """Rebuild the pages without the purged items, once these exceed a quarter of all items."""

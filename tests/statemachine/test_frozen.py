@@ -272,3 +272,14 @@ def test_items_are_dequeued_in_order_across_pages(small: None) -> None:
         assert pages.first() == item
         pages.drop_first()
     assert pages.first() is None
+
+
+def test_item_that_is_purged_twice_leaves_the_queue_once() -> None:
+    first, second = object(), object()
+    queue: Pages[object] = Pages()
+    queue.extend([first, second])
+    queue.purge(first)
+    queue.purge(first)
+    assert (len(queue), list(queue)) == (1, [second])
+    queue.drop_first()
+    assert (len(queue), queue.first()) == (0, None)
