@@ -6,6 +6,7 @@ from datetime import date
 
 import pytest
 
+from deskraft.statemachine.limits import MAX_PASS_LOTS
 from tests.api.conftest import expect_problem
 from tests.api.test_passes import BOOKINGS, PASSES
 from tests.api.test_passes import office as office
@@ -44,6 +45,19 @@ async def test_plan_renews_at_the_last_spaces_midnight_and_leaves_a_pack_alone(s
     await go_to(sold, "2051-08-05")
     assert await standing(sold) == (50, "2051-08-31")
     assert await sold.totals("granted", "expired") == [130, 76]
+
+
+async def test_packs_keep_their_dates_beside_a_plan_even_in_a_full_balance(sold):
+    for day in range(1, 5):
+        await sold.book(day, slots=10)
+    for number in range(MAX_PASS_LOTS):
+        await sold.grant(1, unit="desk_hour", expires_on=sold.day(89 + number))  # From 30 April.
+    await go_to(sold, "2051-02-28")
+    assert await sold.left() == 40 + MAX_PASS_LOTS
+    await sold.grant(5, unit="desk_hour", expires_on="2051-03-30")
+    assert await sold.left() == 45 + MAX_PASS_LOTS
+    await go_to(sold, "2051-04-30")
+    assert await sold.left() == 40 + MAX_PASS_LOTS
 
 
 async def test_plan_survives_an_empty_balance_and_refusals_name_its_renewal(sold):
