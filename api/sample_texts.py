@@ -9,6 +9,8 @@ SAMPLE_LOGIN = "sample-anna"  # The member of that group as whom a local visitor
 SAMPLE_TEXTS = (
     ("Myasnitskaya Coworking", "Коворкинг на Мясницкой"),
     ("Neva Coworking", "Коворкинг у Невы"),
+    ("13 Myasnitskaya St", "Мясницкая, 13"),
+    ("8 Nevsky Ave", "Невский, 8"),
     ("Open space", "Общий зал"),
     ("Quiet room", "Тихая комната"),
     ("Rooms", "Переговорные"),

@@ -56,6 +56,7 @@ def _bench(letter: str, left: int, top: int, *attributes: str) -> list[Desk]:
     ]
 
 
+ADDRESSES = {"hq": "13 Myasnitskaya St", "neva": "8 Nevsky Ave"}
 DESKS = {
     "hq": [
         *_bench("A", 130, 190, "window", "monitor"),

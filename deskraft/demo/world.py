@@ -23,7 +23,7 @@ from zoneinfo import ZoneInfo
 from deskraft import AsyncClient
 from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_LOGIN
 from deskraft.client.models import Invitee, Outage, Space, Wish
-from deskraft.demo.office import DESKS, DRAWING, ROOMS, WIDTH
+from deskraft.demo.office import ADDRESSES, DESKS, DRAWING, ROOMS, WIDTH
 from deskraft.statemachine.versions import VERSION
 from deskraft.wire.events import InboxView
 
@@ -124,6 +124,7 @@ async def _wait_for_current_rules(client: AsyncClient) -> None:
 
 async def _arrange(client: AsyncClient, space: Space, today: date) -> None:
     existing_ids = {seat.id for seat in space.seats}
+    await client.premises.revise(space.id, address=space.address or ADDRESSES[space.id])
     await client.premises.change_seats(
         space.id,
         add=[desk.fields() for desk in DESKS[space.id] if desk.id not in existing_ids],

@@ -90,7 +90,7 @@ async def test_broken_fixed_desk_is_replaced_while_it_is_out_of_service(
         assert (day["fixed_desk"]["unavailable"], day["offer"]) == (is_broken, None)
 
 
-@pytest.mark.parametrize(("hour", "slots", "hours"), [(9, 9, ("10:00", "18:00")), (8, 2, ("10:00", "12:00"))])
+@pytest.mark.parametrize(("hour", "slots", "hours"), [(9, 9, ("10:00", "19:00")), (8, 2, ("10:00", "12:00"))])
 async def test_second_office_offers_the_hours_of_the_first(office, hour, slots, hours) -> None:
     annex = {"id": "annex", "name": "Annex", "timezone": "Europe/Moscow", "opens": "10:00", "closes": "24:00"}
     await office.post(

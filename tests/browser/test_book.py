@@ -134,7 +134,7 @@ async def test_book_and_move_with_keyboard_only(cluster: ProcessCluster, open_pa
     await expect(bar(page)).to_contain_text("A2 · 09:00–11:00")
     await expect(cell(page, "A2, 10:00", "свободно")).to_have_attribute("aria-selected", "true")
     await page.keyboard.press("Enter")
-    await expect(bar(page).get_by_role("heading", name="Забронировано: A2")).to_be_focused()
+    await expect(bar(page).get_by_role("heading", name="Забронировано: Место A2")).to_be_focused()
     assert [each["seat_id"] for each in await bookings_of(keys)] == ["A2"]
     await page.keyboard.press("Escape")
     await expect(cell(page, "A2, 10:00", "ваше")).to_be_focused()

@@ -59,6 +59,13 @@ async def test_grid_slots_match_api_on_dst_and_leap_days(page: Page, node: Node)
         assert len(names) == len(set(names)), "a screen reader can tell them apart"
 
 
+async def expect_ticket(page: Page, text: str) -> None:
+    """Assert the ticket's hours and time zone, which `text` has in parentheses."""
+    hours, zone = text.removesuffix(")").split(" (")
+    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {hours}")
+    await expect(bar(page)).to_contain_text(zone)
+
+
 async def test_repeated_dst_hour_is_booked_as_selected(page: Page) -> None:
     """The first of the two 02:00 slots is booked. The booking bar, the grid and the booking list all identify that slot."""
     await draw(page, "berlin", "2027-10-31")
@@ -66,7 +73,7 @@ async def test_repeated_dst_hour_is_booked_as_selected(page: Page) -> None:
     text = "02:00–02:00 UTC+1 (Berlin, UTC+2)"
     await expect(bar(page)).to_contain_text(text)
     await bar(page).get_by_role("button", name="Book", exact=True).click()
-    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {text}")
+    await expect_ticket(page, text)
     assert (await page.evaluate(ROW))[:5] == ["free", "free", "mine", "free", "free"]
     await page.locator("[data-view=mine]").click()
     await expect(page.locator("[data-booking]")).to_contain_text("02:00–02:00 UTC+1")
@@ -81,7 +88,7 @@ async def test_overnight_booking_across_dst_appears_on_both_days(page: Page) -> 
     await expect(bar(page)).to_contain_text(text)
     await bar(page).get_by_role("button", name="Book", exact=True).click()
     # The server's confirmation shows the same times that the page computed.
-    await expect(bar(page)).to_contain_text(f"Booked: Desk D1 · {text}")
+    await expect_ticket(page, text)
     assert (await page.evaluate(ROW))[len(heads) - 2 : len(heads) + 3] == [
         "free",
         "mine",

@@ -54,7 +54,7 @@ async def book(node: Node, token: str, seat_id: str, day: str) -> None:
 
 
 @pytest.mark.parametrize(("device", "plan"), [("desktop", False), ("phone", True)])
-async def test_time_desks_and_book_button_share_the_first_screen(
+async def test_desks_are_beside_the_book_button_after_at_most_one_tap(
     node: Node, open_page: OpenPage, device: str, plan: bool
 ) -> None:
     """All optional controls are shown: the usual desk, filters, search, and the notice for a time zone other than the browser's."""
@@ -70,6 +70,8 @@ async def test_time_desks_and_book_button_share_the_first_screen(
     await expect(page.locator(".book-about")).to_contain_text("UTC+3")
     await expect(stage(page)).to_have_attribute("data-layout", "plan" if plan else "grid")
     await expect(page.locator(".book-fold" if device == "phone" else ".book-search")).to_be_visible()
+    if device == "phone":
+        await bar(page).get_by_role("button", name="План").tap()
     box = await stage(page).bounding_box()
     assert box is not None
     await expect(bar(page).locator(".main")).to_be_in_viewport(ratio=1)
@@ -101,7 +103,7 @@ async def test_live_update_mutates_only_affected_desk(
     assert set(touched) == {
         "book-count",
         "time-starts",
-        *(("book-tile", "book-overview", "book-desk") if plan else ("book-row",)),
+        *(("book-overview", "book-desk") if plan else ("book-row",)),
     }
     assert mutations <= MAX_MUTATIONS
 
@@ -109,6 +111,7 @@ async def test_live_update_mutates_only_affected_desk(
 async def test_showing_more_desks_reuses_existing_dom_elements(node: Node, open_page: OpenPage) -> None:
     await add_office(node, 1000, plan=True)
     page = await at_home(node, open_page, "hub", TUESDAY, device="phone")
+    await page.get_by_role("button", name="List").tap()
     tiles = page.locator(".book-tile")
     await expect(tiles).to_have_count(40)
     await page.evaluate(COUNT_REMOVED)

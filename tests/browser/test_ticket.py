@@ -4,6 +4,7 @@ import pytest
 
 from tests.api.conftest import PASSWORD
 from tests.api.test_admin_spaces import HQ, good
+from tests.api.test_front_desk import id_of
 from tests.api.test_who_is_in import show_to
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
@@ -31,6 +32,8 @@ async def test_newcomer_registers_first_and_ends_on_a_ticket(node, open_page):
     await expect(page.locator(".book-tile")).to_have_count(0)
     await bar(page).get_by_role("button", name="Plan").tap()
     await expect(page.locator(".book-desk.chosen")).to_be_in_viewport(ratio=0.99)
+    await bar(page).get_by_role("button", name="Time").tap()
+    await expect(page.locator(".time-choice")).to_be_in_viewport(ratio=0.99)
     await bar(page).locator(".main").tap()
     form = page.get_by_role("dialog", name="Create an account")
     await form.locator("[name=username]").fill("marina")
@@ -144,3 +147,31 @@ async def test_move_returns_to_her_desk_once_it_is_free(node, open_page):
     await expect(page.locator("dialog footer")).to_contain_text("Desk A3 is taken at this time")
     await start_chip(page, "10:00").check()
     await expect(page.locator("dialog footer")).to_contain_text("Desk A3 · 10:00–12:00")
+
+
+async def test_book_is_live_only_for_hours_that_her_pass_covers(node, open_page):
+    await set_policy(node, passes_required=True, desks_by_hour=True)
+    grant = {"user_id": await id_of(node, await node.user()), "unit": "desk_hour", "amount": 1}
+    await called(node, await node.admin(), "/api/v1/admin/passes", grant)
+    page = await own_screen(node, open_page, f"book?date={MONDAY}&hours=14:00-16:00", device="phone")
+    await expect(bar(page).locator(".main")).to_be_disabled()
+    await called(node, await node.admin(), "/api/v1/admin/passes", grant)
+    await expect(bar(page).locator(".main")).to_be_enabled()
+
+
+async def test_deputy_who_loses_the_race_gets_another_desk_for_the_same_person(node, open_page):
+    await node.register("alice")
+    assert (await node.put("/api/v1/me/deputies", {"logins": ["alice"]}, await node.user("bob"))).ok
+    page = await own_screen(node, open_page, f"book?date={MONDAY}&hours=14:00-16:00", device="phone")
+
+    async def take_first(route):
+        await booked(node, await node.admin(), "A1", MONDAY, 15)
+        await route.fallback()
+
+    await page.route("**/api/v1/bookings", take_first, times=1)
+    await bar(page).get_by_label("Who it’s for").select_option("For bob")
+    await bar(page).locator(".main").tap()
+    await expect(bar(page)).to_contain_text("Desk A1 was just taken")
+    await bar(page).locator(".main").tap()
+    await expect(bar(page)).to_contain_text("Booked: Desk A2 · 14:00–16:00")
+    await expect(page.locator(".ticket-fact").first).to_contain_text("For bob")

@@ -284,7 +284,8 @@ async def test_customer_gets_no_team_or_question_and_no_week_until_she_has_a_hab
     page = await own_screen(node, open_page, "book", device="phone")
     await expect(stage(page)).to_be_visible()
     await expect(page.locator(".week")).to_be_hidden()
-    await booked(node, alice, "A1", TUESDAY, 14, 2)
+    for day in (TUESDAY, THURSDAY):
+        await booked(node, alice, "A1", day, 14, 2)
     await page.goto("about:blank")
     await page.goto(str(node.client.make_url("/")))
     await expect(Phone(page).day(WEDNESDAY)).to_contain_text("14:00–16:00")

@@ -41,6 +41,7 @@ class Habit:
     hours_by_weekday: dict[int, Hours]  # Only the weekdays whose hours repeat; Monday is 0.
     is_regular: bool  # Most of the bookings repeat their day's usual hours.
     regular_days: int = 0  # The number of dates with their day's usual hours.
+    is_from_elsewhere: bool = False
 
     def hours_on(self, day: date) -> Hours | None:
         """Return the usual hours of a date's weekday."""
@@ -110,7 +111,13 @@ def habit_of(state: State, space: Space, desks: list[Booking], is_listed: Callab
     usual_hours = _most_frequent(hours for _, hours in decisions)
     by_weekday = _hours_by_weekday(visits)
     if not desks_here:
-        return Habit(seat_id="", hours=usual_hours, hours_by_weekday=by_weekday, is_regular=False)
+        return Habit(
+            seat_id="",
+            hours=usual_hours,
+            hours_by_weekday=by_weekday,
+            is_regular=False,
+            is_from_elsewhere=True,
+        )
     regular_days = {
         visit.day for visit in visits if visit.hours == by_weekday.get(visit.day.weekday(), usual_hours)
     }

@@ -79,7 +79,7 @@ class Offers:
         """Return the first cells of the day's slots within the hours.
 
         If the space is closed during them, a habit keeps its length at the nearer end of the day, and hours that the request
-        names become the whole day.
+        names become the whole day. A habit from another space also keeps its length if this space opens later.
         """
         space = self.space
         rules = self.state.spaces.rules.get(self.space.id)
@@ -94,7 +94,8 @@ class Offers:
             for cell in range(start, last, space.slot_cells)
             if first < cell + space.slot_cells and cell < end
         ]
-        if cells and cells[0] < closes:
+        starts_later = first < start and self.habit.is_from_elsewhere and self.chosen_hours is None
+        if cells and cells[0] < closes and not starts_later:
             return cells
         whole_day = list(range(start, closes, space.slot_cells))
         if self.chosen_hours is not None:

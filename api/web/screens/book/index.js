@@ -38,6 +38,8 @@ const RETRY_MS = 3_000;
 
 /** @type {Choice | null} The choice that is not booked yet. It returns when the user comes back from another screen. */
 let openChoice = null;
+/** The last member in this tab and the desk that she picked, which the next member must not inherit. */
+let lastPick = { userId: "", desk: "" };
 
 class Screen {
   /** @type {any} */
@@ -90,6 +92,8 @@ class Screen {
     }
     const isBare = !parameters.date && !parameters.hours && !parameters.desk;
     this.choice = (isBare && openChoice) || new Choice(parameters);
+    const isInherited = user() && user().id !== lastPick.userId && this.choice.desk === lastPick.desk;
+    if (isInherited && !this.actions.unfinished) this.choice.desk = "";
     const stop = () => {
       this.gone = true;
       for (const each of this.stops) each();
@@ -179,6 +183,7 @@ class Screen {
       for: this.week?.whom || null,
     });
     openChoice = this.choice;
+    if (user()) lastPick = { userId: user().id, desk: this.choice.desk };
     this.week?.mark(this.date);
   }
 

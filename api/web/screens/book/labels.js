@@ -31,3 +31,6 @@ export const featuresOf = (space, seat) =>
   ]
     .filter(Boolean)
     .join(" · ");
+
+/** Return the word "Desk" for a label that is only a code, such as "C7", and "" for a label that explains itself. */
+export const nounOf = (label) => (/\p{L}{3}/u.test(label) ? "" : `${translate("book.seat")} `);

@@ -234,6 +234,7 @@ export class Selection {
       this.screen.choice.desk = "";
       this.screen.note();
     }
+    this.screen.bar.controls = {};
     this.offeredId = "";
     this.lostId = "";
     this.release();
@@ -248,6 +249,8 @@ export class Selection {
   filtersChanged() {
     const { choice, stage } = this.screen;
     if (!this.screen.day) return;
+    this.offeredId = "";
+    if (this.isSuggested) this.cells = null;
     stage.filter();
     if (!stage.deskRows.includes(this.pickedRow)) choice.desk = "";
     this.tapped();

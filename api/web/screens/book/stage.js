@@ -35,6 +35,7 @@ export class Stage {
   deskRows = [];
   pages = 1;
   isUnfolded = false;
+  isScrolledTo = false; // The desks have reached the upper part of the window.
   /** @type {any} The cells whose booking request is in flight, or null. */
   sending = null;
   /** @type {any} The day for which the floor plan was last laid out. */
@@ -63,6 +64,8 @@ export class Stage {
     this.nothing = el("div", { hidden: true });
     this.map = el("div", { class: "book-map" }, this.plan.node);
     this.more = button("", () => this.showMore(), "book-more");
+    const jump = () => (this.isScrolledTo ? scrollTo(0, 0) : screen.tools.scrollIntoView({ block: "start" }));
+    this.jump = button("", jump, "book-jump");
     this.desks = el("div", { class: "book-desks" });
     this.node = el("div", { class: "book-stage", hidden: true }, this.map, this.desks);
   }
@@ -76,10 +79,17 @@ export class Stage {
       this.node.style.setProperty("--book-top", top === TOP ? "" : `${top}px`);
     });
     for (const each of [this.desks, header]) size.observe(each);
+    const onScroll = (entries) => {
+      this.isScrolledTo = entries.at(-1).isIntersecting;
+      this.drawJump();
+    };
+    const sight = new IntersectionObserver(onScroll, { rootMargin: "0px 0px -62%" });
+    sight.observe(this.node);
     const render = () => this.screen.day && this.render();
     PHONE.addEventListener("change", render);
     return () => {
       size.disconnect();
+      sight.disconnect();
       PHONE.removeEventListener("change", render);
     };
   }
@@ -145,6 +155,7 @@ export class Stage {
       fill(this.desks, this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
     Object.assign(this.node.dataset, { layout, day: `${day.space.id} ${day.date}` });
     this.drawTabs(hasPlan, layout);
+    this.drawJump();
     this.pages = 1;
     this.filter();
     if (this.isUnfolded) this.openPlan();
@@ -154,7 +165,6 @@ export class Stage {
     const click = () => {
       localStorage.setItem(LAYOUT, layout);
       this.render();
-      if (this.screen.bar.mode === "choice") this.screen.selection.offer();
     };
     return button([icon(drawing), el("span", { text })], click, "", { data: { layout } });
   }
@@ -203,11 +213,11 @@ export class Stage {
     return repeatsPlan ? this.deskRows.filter((row) => !isPlaced(day.rows[row].seat)) : this.deskRows;
   }
 
-  /** Build the action bar's button that brings the desks into a phone's view. */
-  jumpButton() {
-    const [drawing, key] = this.map.hidden ? ["list", "book.seats"] : ["map", "book.plan"];
-    const jump = () => this.screen.tools.scrollIntoView({ block: "start" });
-    return button([icon(/** @type {any} */ (drawing)), translate(key)], jump, "book-jump");
+  /** Label the action bar's button that leads a phone down to the desks, or back up to the time control. */
+  drawJump() {
+    if (this.isScrolledTo) fill(this.jump, icon("clock"), translate("book.time"));
+    else if (this.map.hidden) fill(this.jump, icon("list"), translate("book.seats"));
+    else fill(this.jump, icon("map"), translate("book.plan"));
   }
 
   whyNothing() {

@@ -6,9 +6,11 @@ import { isPlaced } from "../../lib/plan/geometry.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { foreignZone, hoursName, timeName } from "../../lib/time.js";
 import { mayCancel, mayMoveBack, termsOf } from "../mine/terms.js";
-import { featuresOf } from "./labels.js";
+import { featuresOf, nounOf } from "./labels.js";
 import { actionsOf, cancel, forOther, moveBack } from "./own_booking.js";
 import { Plan } from "./plan.js";
+
+const DOUBLE_TAP_MS = 600; // The second tap of a double tap on Book must not hit Cancel.
 
 const logIndexOf = ({ revision }) => Number(revision.split(".")[0]);
 
@@ -38,6 +40,7 @@ export function showTicket(screen, booking, { moved = /** @type {any} */ (null),
   );
   bar.refresh = () => followBooking(screen, booking);
   bar.showMessage([heading.textContent, bar.when(booking), space.name, next].filter(Boolean).join(". "));
+  bar.holdTaps(DOUBLE_TAP_MS);
   bar.read();
   scrollTo(0, 0);
 }
@@ -61,7 +64,7 @@ function headingOf(booking, moved) {
     { tabindex: "-1" },
     el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
     el("small", { text: translate(key, { what: "" }) }),
-    el("b", {}, withTimes(what)),
+    el("b", { data: { noun: nounOf(booking.seat_label) } }, withTimes(what)),
   );
 }
 

@@ -15,7 +15,6 @@ import { spaceOf } from "../../lib/spaces.js";
 import { clock, DAY_MS, dateOf, daysAfter, overlaps } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
-import { field } from "../admin/forms.js";
 import { bestDesk } from "../book/best_desk.js";
 import { Choice } from "../book/choice.js";
 import { Day, readSlots } from "../book/day.js";
@@ -51,6 +50,7 @@ export function openMove(booking, done, series = null) {
     choice.date = date;
     loadDay(form);
   });
+  form.head.title.remove();
   const setHours = (hours, tapped) => {
     form.hours = choice.tap(form.day, hours, tapped);
     drawChoices(form);
@@ -61,13 +61,21 @@ export function openMove(booking, done, series = null) {
     choice.setSeat(space.id, form.seats.value);
     drawChoices(form);
   });
-  form.seatField = field(translate(roomOf(booking) ? "rooms.room" : "book.seat"), form.seats);
+  form.seatField = el(
+    "label",
+    { class: "move-seat" },
+    translate(roomOf(booking) ? "rooms.room" : "book.seat"),
+    form.seats,
+  );
   form.warnings = el("div", { class: "move-warnings", role: "status" });
   form.time = new TimeChoice(setHours, { counts: roomOf(booking) ? "rooms" : "desks" });
   form.scope = series ? scopeField(series, "one") : null;
   form.scope?.node.addEventListener("change", () => loadDay(form));
   form.choices = el("div", { class: "choices" }, placeholder(2));
-  form.cost = costLine(booking.space_id);
+  const onUnaffordable = () => {
+    form.confirm.disabled = true;
+  };
+  form.cost = costLine(booking.space_id, { onUnaffordable });
   form.summary = summaryLines(form.cost);
   const content = el(
     "div",
