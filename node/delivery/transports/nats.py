@@ -182,7 +182,8 @@ class NatsTransport:
             "allow_reconnect": False,
             "max_reconnect_attempts": 1,
             "reconnect_time_wait": 0,
-            "connect_timeout": CONNECT_SECONDS,
+            # A silent server, or its name, must leave time for the next server.
+            "connect_timeout": CONNECT_SECONDS / 2 if len(config.servers) > 1 else CONNECT_SECONDS,
             "error_cb": note,
             "tls": self._tls,
             "user": config.user or None,

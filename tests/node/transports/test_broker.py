@@ -200,6 +200,17 @@ async def test_closed_port_or_silent_server_counts_as_unreachable() -> None:
             assert "cannot connect" in await why_of(publisher)
 
 
+async def test_dead_name_leaves_time_for_next_server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    loop = asyncio.get_running_loop()
+    monkeypatch.setattr("nats.aio.client.shuffle", lambda servers: None)
+    async with (
+        nats_server(tmp_path) as server,
+        transport(Nats(("nats://dead.test:4222", server.url))) as publisher,
+    ):
+        monkeypatch.setattr(loop, "getaddrinfo", lambda *_, **__: loop.create_future())
+        assert await publisher.deliver(delivery(1)) == Delivered()
+
+
 async def test_nats_server_with_auth_accepts_only_correct_password(tmp_path: Path) -> None:
     async with nats_server(tmp_path, "--user", "desk", "--pass", "right") as server:
         for password in ("wrong", ""):
