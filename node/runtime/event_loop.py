@@ -32,6 +32,8 @@ class NodeLoop(Loop):
 
     async def getaddrinfo(self, host: Any, port: Any, *, type: int = 0, **options: int) -> Any:  # noqa: A002 - asyncio's name
         """Look up the host, like `socket.getaddrinfo`."""
+        if host is None or is_ip(host):
+            return await super().getaddrinfo(host, port, type=type, **options)
         return await self._resolver.look_up(Query(host, port, type=type, **options))
 
     async def create_connection(
