@@ -68,7 +68,7 @@ async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_pa
     assert await places(node, alice) == [("A2", "confirmed")]
 
 
-async def test_second_plan_is_not_sold_and_a_colleagues_grant_ends_the_offer(node, open_page):
+async def test_second_plan_is_not_sold_and_the_offer_follows_the_balance(node, open_page):
     alice, admin = await sell_hours(node), await node.admin()
     grant = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 0.5}
     await called(node, admin, "/api/v1/admin/passes", grant | {"repeat": "monthly"})
@@ -79,6 +79,8 @@ async def test_second_plan_is_not_sold_and_a_colleagues_grant_ends_the_offer(nod
     await called(node, admin, "/api/v1/admin/passes", grant)
     await expect(page.locator(".desk-sale")).to_be_hidden()
     assert await balance_of(node, alice) == (1, 1, 0.5)
+    await booked(node, alice, "B1", MONDAY, 18, 1)
+    await expect(page.locator(".desk-sale")).to_be_visible()
 
 
 async def test_walk_in_just_before_the_hour_does_not_pay_for_the_hour_that_ends(node, open_page):

@@ -25,7 +25,7 @@ def _readers(public_event: Any) -> str:
     readers = (
         "administrators"
         + ", staff of the space" * bool(public_event.desks)
-        + ", logged-in staff" * public_event.for_all_staff
+        + ", logged-in staff" * bool(public_event.for_all_staff)
         + " and the user" * bool(public_event.users)
     )
     return readers + ("; others see only the public part" if public_event.public is not None else "")
