@@ -94,3 +94,13 @@ async def test_response_never_quotes_a_password(node, heading, what, table):
     view = await send(node, what, table.format(heading), dry=True, answers=SEPARATE)
     assert "secret" not in json.dumps(view)
     assert heading in [line["column"] for line in view["warnings"]]
+
+
+@pytest.mark.parametrize(
+    "cells", [("x,", ",x"), ("Main house " * 12 + "East,", "Main house " * 12 + "West,")]
+)
+async def test_seats_whose_ignored_cells_read_alike_can_be_separated(node, cells):
+    table = "Desk,Path,Annex\n1,,\n" + "".join(f"1,{text}\n" for text in cells)
+    assert (await send(node, "seats", table, dry=True))["skipped"] == 2
+    assert (await send(node, "seats", table, answers={"same-name": "separate"}))["added"] == 3
+    assert (await send(node, "seats", table))["unchanged"] == 3

@@ -17,7 +17,11 @@ def renamed_rows(rows: list[Row], seat_ids: list[str]) -> dict[int, Row]:
         by_seat.setdefault(seat_id, []).append(row)
     groups = [group for group in by_seat.values() if _differing_columns(group)]
     columns = _telling_columns(groups)
-    return {row.line: _renamed(row, columns) for group in groups for row in group}
+    return {
+        row.line: _renamed(row, mark)
+        for group in groups
+        for row, mark in zip(group, _marks(group, columns), strict=True)
+    }
 
 
 def _differing_columns(group: list[Row]) -> set[int]:
@@ -40,9 +44,18 @@ def _count_seats(groups: list[list[Row]], columns: list[int]) -> int:
     return sum(len({tuple(map(row.ignored.get, columns)) for row in group}) for group in groups)
 
 
-def _renamed(row: Row, columns: list[int]) -> Row:
-    values = ", ".join(row.ignored[at][:_MAX_VALUE_CHARACTERS] for at in columns if at in row.ignored)
-    suffix = f" ({values})" if values else ""
+def _marks(group: list[Row], columns: list[int]) -> list[str]:
+    """Return what each row adds to its name: its cells or, if different cells would read alike, a number."""
+    cells = [tuple(row.ignored.get(at, "") for at in columns) for row in group]
+    marks = [", ".join(text[:_MAX_VALUE_CHARACTERS] for text in texts if text) for texts in cells]
+    if len(set(marks)) == len(set(cells)):
+        return marks
+    numbers = {texts: str(number) for number, texts in enumerate(dict.fromkeys(cells), 1)}
+    return [numbers[texts] for texts in cells]
+
+
+def _renamed(row: Row, mark: str) -> Row:
+    suffix = f" ({mark})" if mark else ""
     seat = row.get("seat") or row.get("label")
     label = row.get("label") or seat
     return replace(row, cells={**row.cells, "seat": seat + suffix, "label": label + suffix})

@@ -384,7 +384,7 @@ class Table:
     def _ignored_cells(self, record: Sequence[str]) -> dict[int, str]:
         if self.what != "seats":
             return {}
-        texts = {at: shortened(tidy(record[at])) for at in self._unmapped if at < len(record)}
+        texts = {at: tidy(record[at]) for at in self._unmapped if at < len(record)}
         return {at: text for at, text in texts.items() if text}
 
     def _fault(self, line: int, record: Sequence[str], cells: dict[str, str]) -> LineError | None:
