@@ -164,9 +164,9 @@ def import_(
             raise
 
     # A terminal asks first, so that the administrators are not told of questions that are answered at once,
-    # and so that no account or seat is created on a wrong assumption.
+    # and so that no account is created on a wrong assumption.
     asked: set[str] = set()
-    while what in ("people", "seats") and table_reading.is_interactive():
+    while what == "people" and table_reading.is_interactive():
         preview = context.run(partial(work, dry_run=True), explain)
         if table_reading.can_prompt(preview.lines):
             options = table_reading.prompt_for_answers(preview.lines, options)
@@ -174,7 +174,7 @@ def import_(
             options = table_reading.prompt_for_answers(questions, options, may_postpone=True)
             asked.update(line.question for line in questions)
         elif assumptions := table_reading.assumptions(preview, options):
-            options = table_reading.prompt_for_answers(assumptions, options)
+            options = table_reading.prompt_for_answers(assumptions, options, has_default=True)
         else:
             break
         options = table_reading.with_saved_answers(options, answers_file)

@@ -131,25 +131,26 @@ def can_prompt(lines: Iterable[LineView]) -> bool:
 
 
 def assumptions(preview: ImportView, options: ReadOptions) -> list[LineView]:
-    """Return the unanswered warnings about which account or seat a row means."""
+    """Return the unanswered warnings about which account a row means."""
     return [
         line
         for line in preview.warnings
-        if line.code in ("ambiguous-match", "seats-differ")
-        and line.question
-        and line.question not in options.answers
+        if line.code == "ambiguous-match" and line.question and line.question not in options.answers
     ]
 
 
 def prompt_for_answers(
-    lines: Iterable[LineView], options: ReadOptions, *, may_postpone: bool = False
+    lines: Iterable[LineView], options: ReadOptions, *, may_postpone: bool = False, has_default: bool = False
 ) -> ReadOptions:
     """Prompt for each distinct question in the import errors, and return `options` with the answers added."""
     questions = {line.question: line for line in reversed(list(lines)) if line.question}
     answers = dict(options.answers)
     for line in reversed(questions.values()):
         choices = [*line.choices, _LATER] if may_postpone else line.choices
-        answer = click.prompt(terminal.printable(_place(line)), type=click.Choice(choices), err=True)
+        default = choices[0] if has_default else None
+        answer = click.prompt(
+            terminal.printable(_place(line)), default=default, type=click.Choice(choices), err=True
+        )
         if answer != _LATER:
             answers[line.question] = answer
     return replace(options, answers=answers)
