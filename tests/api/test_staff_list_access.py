@@ -8,13 +8,15 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from msgspec.structs import replace
 
+from deskraft.api.spaces.imports.identity import digest_of
 from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.errors import Refused
 from deskraft.statemachine.limits import MAX_HELD_ROWS
 from tests.api.test_import_ambiguities import send
-from tests.api.test_staff_list import IDA, MAX, accounts, blocked, id_of, staff, tally
+from tests.api.test_staff_list import IDA, MAX, accounts, blocked, id_of, joins, staff, tally
 from tests.api.test_staff_list_held import (
     UNKNOWN,
     codes,
@@ -45,7 +47,8 @@ def answer(lines, choice):
 
 @with_and_without_hold
 @pytest.mark.parametrize(
-    "newcomer", [row(1, "Ida Horn", NEW), row(1, "Jon Berg"), row(7, "Jon Berg"), row(1, "??? ????")]
+    "newcomer",
+    [row(1, "", NEW), row(1, "Ida Horn", NEW), row(1, "Jon Berg"), row(7, "Jon Berg"), row(1, "??? ????")],
 )
 async def test_other_name_on_a_blocked_account_waits_and_the_rest_applies(node, hold, newcomer):
     await ida_leaves(node)
@@ -105,6 +108,32 @@ async def test_reused_id_stays_with_the_successor_when_the_predecessor_is_back(n
     await night(node, row(), sync=False)
     await night(node, row(1, "Ida Berg", NEW), sync=False)
     assert [accounts(node)[login][:2] for login in ("ida", "horn")] == [("Ida Falk", IDA), ("Ida Berg", NEW)]
+
+
+@with_and_without_hold
+@pytest.mark.parametrize("newcomer", [row(1, "Jon Berg"), row(1, "???"), row(1, "", NEW)])
+async def test_nameless_account_reopens_with_a_name_or_new_address_only_by_an_answer(node, hold, newcomer):
+    await night(node, row(name=""))
+    await night(node)
+    held = (await night(node, newcomer, hold=hold))["held"]
+    assert (codes(held), blocked(node)) == (["ambiguous-match"], ["ida"])
+    await night(node, newcomer, hold=hold, answers=answer(held, "same"))
+    assert blocked(node) == []
+
+
+async def test_nameless_row_at_the_same_address_is_a_returner(node):
+    await ida_leaves(node)
+    await night(node, row(name=""))
+    assert blocked(node) == []
+
+
+async def test_saved_answer_about_question_marks_does_not_lift_a_later_block(node):
+    damaged = f"??? ????,{IDA}"
+    await holding(node, PREDECESSOR)
+    answers = answer((await holding(node, damaged))["held"], "same")
+    await holding(node)
+    await holding(node, damaged, answers=answers)
+    assert blocked(node) == ["ida"]
 
 
 # --- a doubt lasts as long as its row waits ---
@@ -186,6 +215,70 @@ async def test_name_of_question_marks_does_not_equal_itself(node):
     assert await reset_goes_to(node, IDA) is None
 
 
+async def test_question_marks_under_another_id_are_no_second_job(node):
+    await night(node, row(name="???"))
+    await night(node, row(name="???"), row(2, "???"), hold=True)
+    assert await reset_goes_to(node, IDA) is None
+
+
+async def test_single_question_mark_replaces_no_name(node):
+    await night(node, row())
+    await night(node, row(name="?"))
+    assert accounts(node)["ida"][0] == "Ida Falk"
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        (row(), row(name="Jon Berg")),
+        (row(name="Jon Berg"), row(status="Terminated")),
+        (row(name="Jon Berg", status=UNKNOWN), row()),
+    ],
+)
+async def test_two_names_under_one_id_put_the_address_in_doubt(node, rows):
+    await night(node, row())
+    for _ in range(2):
+        assert tally(await night(node, *rows, hold=True))[:3] == (0, 0, 0)
+        assert await reset_goes_to(node, IDA) is None
+
+
+async def test_corrected_typo_in_a_nameless_list_ends_the_doubt_without_sync(node):
+    await registers_outside_the_list(node)
+    for address, opened in ((IDA, None), (MAX, "ida")):
+        await send(node, "people", f"login,email\nmax,{address}", hold=True)
+        assert await reset_goes_to(node, IDA) == opened
+
+
+async def test_row_that_release_0_7_held_is_not_stored_twice(node):
+    await holding(node, PREDECESSOR)
+    await holding(node, SUCCESSOR)
+    store = node.replica.state.held_rows
+    (held,) = store.by_key.values()
+    store.replace_all([replace(held, key="-" + digest_of("", IDA, "Ivo Falk"))])
+    await holding(node, SUCCESSOR, sync=False)
+    assert list(store.by_key) == [held.key]
+
+
+async def test_unclear_row_of_a_leaver_who_married_between_two_lists_is_asked_about(node):
+    await night(node, row(""))
+    await night(node)
+    assert (await night(node, row("", "Ida Horn", status="Terminated")))["skipped_by_reason"] == {"leaver": 1}
+    unclear = row("", "Ida Horn", status=UNKNOWN)
+    (error,) = (await night(node, unclear))["lines"]
+    view = await night(node, unclear, answers={error["question"]: "stays"})
+    assert (codes(view["held"]), blocked(node)) == (["ambiguous-match"], ["ida"])
+
+
+async def test_missing_administrator_keeps_the_role_while_a_held_row_may_mean_her(node):
+    await night(node, row())
+    await joins(node, "ida")
+    await administer(node, "ida", "promote")
+    assert codes((await night(node, row(2, address=NEW), hold=True))["held"]) == ["ambiguous-match"]
+    assert blocked(node) == []
+    await night(node, row(), hold=True)
+    assert id_of(node, "ida") in node.replica.state.accounts.administrators
+
+
 # --- only what can give access stops a list ---
 
 
@@ -232,12 +325,15 @@ async def test_login_does_not_rename_an_account_in_doubt(node):
     assert codes((await send(node, "people", "login,name\nida,Ivo Falk"))["lines"]) == ["ambiguous-match"]
 
 
-async def test_terminal_asks_before_the_import_assumes_an_answer(node, tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("typed", "account"), [("same", ("Ida Horn", NEW, (), False)), ("", ("Ida Falk", IDA, (), True))]
+)
+async def test_terminal_asks_before_the_import_assumes_an_answer(node, tmp_path, monkeypatch, typed, account):
     await holding(node, PREDECESSOR)
     (tmp_path / "staff.csv").write_text(without_ids(f"Ida Horn,{NEW}"))
     monkeypatch.setattr(table_reading, "is_interactive", lambda: True)
-    monkeypatch.setattr(table_reading.click, "prompt", lambda *_, **__: "same")
+    monkeypatch.setattr(table_reading.click, "prompt", lambda *_, default, **__: typed or default)
     monkeypatch.setenv("DESKRAFT_TOKEN", node.importer)
     shell = Shell(tmp_path, str(node.client.make_url("")))
     result = await asyncio.to_thread(shell, "import", "people", f"{tmp_path}/staff.csv", "--sync")
-    assert (result.exit_code, accounts(node)["ida"]) == (0, ("Ida Horn", NEW, (), False)), result.output
+    assert (result.exit_code, accounts(node)["ida"]) == (0, account), result.output

@@ -67,9 +67,15 @@ class Holding:
         user_ids: list[str],
         *,
         is_matched: bool,
+        is_contested: bool = False,
     ) -> None:
-        """Hold a row and its possible accounts. `is_matched` means that it is known whose row this is."""
-        self._record(identity.key, identity, doubt, user_ids, is_matched=is_matched)
+        """Hold a row and its possible accounts.
+
+        `is_matched` means that the row's account is known, and `is_contested` that a row with another name matches it too.
+        """
+        self._record(
+            identity.key, identity, doubt, user_ids, is_matched=is_matched, is_contested=is_contested
+        )
         self._skip(ledger, row, doubt, user_ids)
 
     def _skip(self, ledger: Ledger, row: Row, doubt: LineView, user_ids: list[str]) -> None:
@@ -165,6 +171,8 @@ class Holding:
     async def _not_replaced(self, earlier: list[HeldRow], people: dict[str, Person]) -> list[HeldRow]:
         """Return the earlier doubts whose person and address this list does not name. It may be another department's list."""
         named = {person_digest_in(key) for key in self._rows}
+        # Release 0.7.0 stored each key without its last digest.
+        named.update(key.partition("_")[0] for key in self._rows)
         async for person in paced(people.values()):
             user = self._state.accounts.users.get(person.user_id)
             # A bare address does not say that the mailbox is still that of the person whom the account names.
@@ -176,7 +184,7 @@ class Holding:
             row
             for row in earlier
             if not named.issuperset(row.doubted_ids)
-            and named.isdisjoint((person_digest_in(row.key), row.address.lower()))
+            and named.isdisjoint((row.key, person_digest_in(row.key), row.address.lower()))
         ]
 
     async def _with_next_holders(
@@ -197,10 +205,19 @@ class Holding:
         self._record(person.row_key, identity, doubt, [person.user_id], is_matched=not person.has_left)
 
     def _record(
-        self, key: str, identity: Identity, doubt: LineView, user_ids: list[str], *, is_matched: bool
+        self,
+        key: str,
+        identity: Identity,
+        doubt: LineView,
+        user_ids: list[str],
+        *,
+        is_matched: bool,
+        is_contested: bool = False,
     ) -> None:
         existing_ids = {user_id for user_id in user_ids if user_id in self._state.accounts.users}
-        doubted_ids = self._addresses_in_doubt(identity, existing_ids, is_matched=is_matched)
+        doubted_ids = self._addresses_in_doubt(
+            identity, existing_ids, is_matched=is_matched and not is_contested
+        )
         question = digest_of(doubt.code, doubt.question)
         if is_matched:
             question = _MATCHED + question

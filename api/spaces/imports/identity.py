@@ -52,14 +52,15 @@ class Identity(NamedTuple):
 
     @property
     def key(self) -> str:
-        """Digests of the stable id, the login with the address, and the name, by which the next list recognises the row."""
+        """Digests of the stable id, the other parts, and the name or login, by which the next list recognises the row."""
         id_digest = digest_of(id_key(self.employee_id)) if self.has_stable_id else ""
-        name_digest = digest_of(self.name) if self.name else ""
-        return f"{id_digest}-{digest_of(self.login, self.address)}_{name_digest}"
+        name = self.name or self.login
+        name_digest = digest_of(name) if name else ""
+        return f"{id_digest}-{digest_of(self.login, self.address, self.name)}_{name_digest}"
 
 
 def person_digest_in(key: str) -> str:
-    """Return the digest of the stable id in an `Identity.key`, else that of the name, else an empty string."""
+    """Return the digest of the stable id in an `Identity.key`, else that of the name or login, else an empty string."""
     return id_digest_in(key) or key.partition("_")[2]
 
 
