@@ -12,6 +12,7 @@ from deskraft.api.core.transport.pacing import paced
 from deskraft.node.archive.columns import NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_statistics import Span, all_batches
+from deskraft.statemachine.booking.passes.model import LedgerLine
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
 from deskraft.statemachine.state import State
 
@@ -77,7 +78,9 @@ class PeopleTally:
         days = range(first.toordinal(), last.toordinal() + 1)
         start_ms = min((span.start_cell for span in self._spans.values()), default=0) * CELL_MS
         first_named_days = {space_id: self._first_named_day(span) for space_id, span in self._spans.items()}
-        async for line in paced(list(self._state.passes.ledger.values())):
+        # The order does not matter here, and copying a full ledger in its order would hold up the event loop.
+        lines: list[LedgerLine] = list(dict.values(self._state.passes.ledger))
+        async for line in paced(lines):
             if line.kind not in ("spent", "refunded"):
                 continue
             if not line.day:
