@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from deskraft.statemachine import upkeep
 from deskraft.statemachine.accounts.deletion.model import DeleteAccount
-from deskraft.statemachine.booking.passes.model import AccountKey, Lot, PassesChanged, StartPlan
+from deskraft.statemachine.booking.passes.model import AccountKey, Lot, PassesChanged, StartPlan, StopPlan
 from deskraft.statemachine.booking.passes.plans import renewal_after
 from deskraft.statemachine.limits import MAX_DUE_PER_ENTRY
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
@@ -71,6 +71,16 @@ def test_booking_that_overtakes_the_timer_renews_the_plan_once(monkeypatch):
         event for _, _, event in world.state.feed.after((0, 0), 100) if isinstance(event, PassesChanged)
     ]
     assert [event.by_user_id for event in events if event.user_id == "ann"] == ["root", ""]
+
+
+def test_stopped_plan_keeps_its_month_and_does_not_renew():
+    world = selling()
+    assert world.do(plan(world), session="s-root").ok
+    assert world.do(StopPlan(ANN), session="s-root").ok
+    assert world.state.passes.accounts[ANN].balance == 3
+    world.now_ms += SOON_MS
+    world.batch()
+    assert sum(account.balance for account in world.state.passes.accounts.values()) == 0
 
 
 def test_erased_member_leaves_no_plan():
