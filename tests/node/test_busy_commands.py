@@ -2,7 +2,7 @@
 
 import pytest
 
-from deskraft.node.raft.core import Core
+from deskraft.node.raft.proposer import Proposer
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
 
@@ -48,7 +48,7 @@ def test_retry_of_busy_command_waits_for_state_machines_deferred_work(monkeypatc
     table = Table()
     table.bootstrapped("n1")
     backlog_ends_at = table.now + 0.7
-    monkeypatch.setattr(Core, "_has_backlog", lambda _core: table.now < backlog_ends_at)
+    monkeypatch.setattr(Proposer, "_has_backlog", lambda _self: table.now < backlog_ends_at)
     indexes = plant_busy(monkeypatch, lambda attempt: attempt == 0 or table.now < backlog_ends_at)
     table.nodes["n2"].execute(50, register("ann"))
     table.run(0.1)
