@@ -221,6 +221,15 @@ async def test_question_marks_under_another_id_are_no_second_job(node):
     assert await reset_goes_to(node, IDA) is None
 
 
+@with_and_without_hold
+async def test_second_job_in_a_damaged_export_gets_a_question_and_no_account(node, hold):
+    await night(node, row(), row(2))
+    before = accounts(node)
+    view = await night(node, row(name="???"), row(2, "???"), hold=hold)
+    assert accounts(node) == before
+    assert "ambiguous-match" in codes(view["held" if hold else "warnings"])
+
+
 async def test_single_question_mark_replaces_no_name(node):
     await night(node, row())
     await night(node, row(name="?"))
