@@ -97,10 +97,17 @@ async def test_response_never_quotes_a_password(node, heading, what, table):
 
 
 @pytest.mark.parametrize(
-    "cells", [("x,", ",x"), ("Main house " * 12 + "East,", "Main house " * 12 + "West,")]
+    "cells",
+    [("x,", ",x"), ("East,", "east,"), ("Main house " * 12 + "East,", "Main house " * 12 + "West,")],
 )
 async def test_seats_whose_ignored_cells_read_alike_can_be_separated(node, cells):
     table = "Desk,Path,Annex\n1,,\n" + "".join(f"1,{text}\n" for text in cells)
     assert (await send(node, "seats", table, dry=True))["skipped"] == 2
     assert (await send(node, "seats", table, answers={"same-name": "separate"}))["added"] == 3
     assert (await send(node, "seats", table))["unchanged"] == 3
+
+
+async def test_seats_that_differ_in_three_long_cells_can_be_separated(node):
+    rows = (",".join(letter * 50 for letter in letters) for letters in ("aaa", "baa", "aba", "aab"))
+    table = "Desk,Path,Annex,Wing\n" + "".join(f"1,{cells}\n" for cells in rows)
+    assert (await send(node, "seats", table, answers=SEPARATE))["added"] == 4

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.wire.names import name_key
 
 _MAX_COLUMNS = 12  # The ignored columns that are tried for a name. The work grows with their square.
-_MAX_VALUE_CHARACTERS = 40  # The part of an ignored cell that goes into a name.
+_MAX_MARK_CHARACTERS = 60  # The part of the ignored cells that goes into a name.
 
 
 def renamed_rows(rows: list[Row], seat_ids: list[str]) -> dict[int, Row]:
@@ -47,8 +48,8 @@ def _count_seats(groups: list[list[Row]], columns: list[int]) -> int:
 def _marks(group: list[Row], columns: list[int]) -> list[str]:
     """Return what each row adds to its name: its cells or, if different cells would read alike, a number."""
     cells = [tuple(row.ignored.get(at, "") for at in columns) for row in group]
-    marks = [", ".join(text[:_MAX_VALUE_CHARACTERS] for text in texts if text) for texts in cells]
-    if len(set(marks)) == len(set(cells)):
+    marks = [", ".join(filter(None, texts))[:_MAX_MARK_CHARACTERS] for texts in cells]
+    if len(set(map(name_key, marks))) == len(set(cells)):
         return marks
     numbers = {texts: str(number) for number, texts in enumerate(dict.fromkeys(cells), 1)}
     return [numbers[texts] for texts in cells]
