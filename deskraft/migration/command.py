@@ -107,7 +107,7 @@ def _configured_members(config: Config) -> list[Folder]:
     named = [(file.parent.name, Folder(file.parent.resolve())) for file in files]
     folders = [folder for name, folder in named if name == folder.node_id]
     if not folders:
-        raise StorageError(f"there is no member's folder in {config.data_dir}; name one with --data-dir")
+        raise StorageError(f"there is no node's folder in {config.data_dir}; name one with --data-dir")
     return folders
 
 
@@ -170,7 +170,7 @@ def _report(folders: list[Folder], done: Migration | None) -> None:
     if cluster_id:
         lines.append(f"Cluster id: {cluster_id}")
     if done and migrated:
-        lines += [f"note: {note}; the other members' data was used" for note in done.notes]
+        lines += [f"note: {note}; the other nodes' data was used" for note in done.notes]
         lines.append(
             f"{done.users} users and {done.bookings} bookings, from the log of {done.source} up to entry {done.index}."
         )

@@ -52,7 +52,7 @@ class Folder:
         try:
             owner = msgspec.json.decode((path / IDENTITY).read_bytes(), type=_Owner)
         except FileNotFoundError:
-            raise StorageError(f"{path} is not a member's folder: it has no {IDENTITY}") from None
+            raise StorageError(f"{path} is not a node's folder: it has no {IDENTITY}") from None
         except ValueError as error:
             raise StorageError(f"{path / IDENTITY} is damaged: {error}") from None
         self.path, self.cluster, self.node_id = path, owner.cluster, owner.node_id

@@ -76,7 +76,7 @@ def migrate(folders: Sequence[Folder], copies: Sequence[Folder], progress: Progr
         for copy in copies:
             locks.enter_context(ReadOnlyDisk(copy.path))
             if copy.stage == "interrupted" or copy.old_files is None:
-                raise StorageError(f"{copy.path} has no complete old files: copy that member's folder again")
+                raise StorageError(f"{copy.path} has no complete old files: copy that node's folder again")
         for folder in folders:
             folder.resume()
         best, unseen, notes = _most_up_to_date([*folders, *copies], progress)
@@ -92,7 +92,7 @@ def migrate(folders: Sequence[Folder], copies: Sequence[Folder], progress: Progr
             if folder.old_files is None or (folder.stage == "current" and _has_served(disks[folder])):
                 raise StorageError(
                     f"{folder.path} already belongs to a cluster in the current format, and these files produce a "
-                    "different state; nothing was changed. For each member that is not in that cluster: "
+                    "different state; nothing was changed. For each node that is not in that cluster: "
                     f"{FETCH_ANEW}"
                 )
             identities[folder] = files0.read_identity(folder.old_files)

@@ -240,7 +240,7 @@ def read(path: Path, key: RecoveryKey) -> tuple[BackupHead, State]:
     if not any(hmac.compare_digest(expected_proof, proof) for proof in file_proofs):
         raise UnprovedBackupError(
             f"{path.name} is FORGED: it is encrypted for this recovery key, but was not written by a "
-            "member of the cluster. Do not use it; take a copy from trusted storage"
+            "node of the cluster. Do not use it; take a copy from trusted storage"
         )
     try:
         return msgspec.msgpack.decode(opened[0], type=BackupHead), restore(iter(opened[1:]))

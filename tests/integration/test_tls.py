@@ -250,5 +250,5 @@ async def test_secrets_appear_in_captured_traffic_only_without_tls(tmp_path: Pat
             await admin.remove_member("n3")
         removed.start()
         await removed.wait_for_exit()
-        assert "refuses this member: not a member of the cluster" in "".join(removed.last_run())
+        assert "refuses this node: not a node of the cluster" in "".join(removed.last_run())
         cluster.kill_all()

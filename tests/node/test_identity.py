@@ -125,7 +125,7 @@ def test_changed_voter_list_is_rejected_until_log_has_membership(disk: Disk) -> 
     assert data_directory.check_members(bootstrapped, first, BOOTSTRAP_COMMAND) == ""
     for named in (five, cluster_yml("n1", "n2", "n3", raft_port=7001)):
         warning = data_directory.check_members(bootstrapped, first, named)
-        assert "not the members of the cluster" in warning
+        assert "not those of the cluster" in warning
         assert "n2 (n2:7000)" in warning
 
 

@@ -65,8 +65,8 @@ async def test_rejected_peer_receives_the_reason_but_no_connection(
     assert not one.accepted
     assert not one.silent
     assert one.mesh.refused == 0, "a member is no stranger"
-    assert caplog.text.count("refused the member n2: not a member of the cluster") == 1
-    assert caplog.text.count("refuses this member: not a member of the cluster") == 1
+    assert caplog.text.count("refused the node n2: not a node of the cluster") == 1
+    assert caplog.text.count("refuses this node: not a node of the cluster") == 1
     one.refuses.clear()
     await until(lambda: "n1" in two.up and one.accepted)
     assert two.greeted[4:] == [("n1", WELCOME)]
@@ -266,6 +266,6 @@ async def test_peers_with_incompatible_state_machine_rules_refuse_each_other(
     assert {verdict for _, verdict in one.greeted + two.greeted} == {other}
     assert not (one.up or two.up or one.accepted or two.accepted)
     for node_id in ("n1", "n2"):
-        assert caplog.text.count(f"refused the member {node_id}: its build applies commands") == 1
-    assert caplog.text.count("refuses this member: its build applies commands") == 2
+        assert caplog.text.count(f"refused the node {node_id}: its build applies commands") == 1
+    assert caplog.text.count("refuses this node: its build applies commands") == 2
     assert "Install compatible releases on all nodes" in caplog.text

@@ -133,7 +133,7 @@ async def test_certificate_for_another_host_is_refused(
     monkeypatch.setattr(certificates, "_refused_because", lambda *_: "")
     one = await net.end("n1", certificate=office.of("n1"))
     two = await net.end("n2", certificate=office.of("n2", host="10.9.9.9"))
-    await until(lambda: "refused the member n2: its certificate is for another host" in caplog.text)
+    await until(lambda: "refused the node n2: its certificate is for another host" in caplog.text)
     await until(lambda: "IP address mismatch" in caplog.text)
     assert not one.up | two.up
     assert not one.accepted

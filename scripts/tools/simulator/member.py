@@ -405,7 +405,7 @@ class SimNode(VirtualMember):
         elif not (
             self._is_about_room(message)
             or self.world.archives.has_cause(message)
-            or (self.world.bad_memory.has_struck and message.startswith("members disagree about the state"))
+            or (self.world.bad_memory.has_struck and message.startswith("nodes disagree about the state"))
         ):
             raise ViolationError(f"{self.node_id} raises an alarm without cause: {message}")
         self.note(message)
