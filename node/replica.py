@@ -102,6 +102,8 @@ class Statistics(Struct, frozen=True):
     archive_fetched_segments: int = 0
     archive_damaged: tuple[int, ...] = ()  # The numbers of the damaged archive segments.
     time_ahead_seconds: float = 0.0  # How far log time is ahead of the median of the clocks.
+    disagreement: str = ""  # See `Core.disagreement`.
+    clock_alarm: str = ""  # See `Core.clock_alarm`.
 
 
 class Replica(Protocol):

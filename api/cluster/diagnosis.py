@@ -53,6 +53,8 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         node_id=services.node_id,
         clock_ahead_seconds=round(statistics.clock_skew_seconds, 3),
         time_ahead_seconds=statistics.time_ahead_seconds,
+        disagreement=statistics.disagreement,
+        clock_alarm=statistics.clock_alarm,
         open_files=open_files,
         max_open_files=max_open_files,
         memory_bytes=memory,

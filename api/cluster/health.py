@@ -62,7 +62,7 @@ async def cluster(context: RequestContext, _: None) -> web.Response:
     "/api/v1/cluster/verdict", "Get this node's verdict on the cluster", {200: VerdictView}, access="node"
 )
 async def verdict(context: RequestContext, _: None) -> web.Response:
-    """The verdict rests on the cluster's time and on the fields that `GET /api/v1/cluster` shows to the same caller.
+    """The verdict rests on the cluster's time, the node's alarms, and the fields that `GET /api/v1/cluster` shows to the caller.
 
     Only the leader knows the other nodes' lag. `deskraft cluster status` applies the same rules to the views of all nodes.
     """
@@ -70,7 +70,7 @@ async def verdict(context: RequestContext, _: None) -> web.Response:
     status = replica.status()
     if not _may_see_all(context):
         status = msgspec.convert(_public(status), ClusterStatus, from_attributes=True)
-    view = verdict_of([status], replica.statistics().time_ahead_seconds, asked_all=False)
+    view = verdict_of([status], [replica.statistics()], asked_all=False)
     return json_response(view, status.applied_index)
 
 

@@ -57,7 +57,7 @@ def render(
         "deskraft_event_streams_cut_total", "counter", "Streams of slow readers cut off.", streams.cut_off
     )
     lines += _cluster_lines(status)
-    verdict = verdict_of([status], statistics.time_ahead_seconds, asked_all=False)
+    verdict = verdict_of([status], [statistics], asked_all=False)
     for name, kind, text, value in (
         (
             "cluster_healthy",
@@ -66,6 +66,12 @@ def render(
             int(verdict.state == "healthy"),
         ),
         ("cluster_may_fail", "gauge", "Further voters that may fail, in the node's view.", verdict.may_fail),
+        (
+            "cluster_inconsistent",
+            "gauge",
+            "Whether the nodes disagree about the state, and no side has a majority.",
+            int(verdict.state == "inconsistent"),
+        ),
         ("journal_bytes", "gauge", "Size of the journal.", statistics.journal_bytes),
         ("journal_syncs_total", "counter", "Syncs of the journal to disk.", statistics.journal_syncs),
         (

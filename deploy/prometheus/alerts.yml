@@ -24,9 +24,15 @@ groups:
         annotations:
           summary: "A node cannot reach {{ $labels.member }}"
           runbook: "runbook.md#a-node-died"
+      - alert: DeskraftNodesDisagree
+        expr: max by (job) (deskraft_cluster_inconsistent) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} disagree about the state, and no side has a majority"
+          runbook: "runbook.md#nodes-disagree"
       # These two alerts take the leader's verdict, because a node that is cut off sees the others as down.
       - alert: DeskraftNoSpareNode
-        expr: max by (job) (deskraft_cluster_may_fail and deskraft_leader == 1) == 0
+        expr: max by (job) (deskraft_cluster_may_fail and deskraft_leader == 1 unless deskraft_cluster_inconsistent == 1) == 0
         for: 1m
         labels: {severity: critical}
         annotations:

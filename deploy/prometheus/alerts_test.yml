@@ -39,6 +39,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: deskraft}
             exp_annotations: {summary: "deskraft has no leader: users cannot book", runbook: "runbook.md#no-majority-is-left"}
+  - name: nodes that disagree are not reported as missing nodes
+    interval: 5s
+    input_series:
+      - {series: 'deskraft_leader{job="deskraft", instance="n1"}', values: "1x100"}
+      - {series: 'deskraft_cluster_may_fail{job="deskraft", instance="n1"}', values: "0x100"}
+      - {series: 'deskraft_cluster_inconsistent{job="deskraft", instance="n1"}', values: "1x100"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="DeskraftNodesDisagree"}', value: 1}
   - name: what a member alone can tell
     interval: 5s
     input_series:

@@ -7,6 +7,7 @@ the cluster screen and the metrics.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import Protocol
 
 from deskraft.wire.cluster import ClusterStatus, MemberStatus, NodeProblemView, VerdictView
 
@@ -25,6 +26,17 @@ _PROBLEMS = {
     "behind": "is {lag:,} entries behind",
     "disk-low": "is low on disk space",
 }
+
+
+class Alarms(Protocol):
+    """The problems that a node's status does not show. The node's statistics, diagnosis and own verdict each have them."""
+
+    @property
+    def time_ahead_seconds(self) -> float: ...
+    @property
+    def disagreement(self) -> str: ...
+    @property
+    def clock_alarm(self) -> str: ...
 
 
 class Survey:
@@ -98,13 +110,14 @@ class Survey:
 
 
 def verdict_of(
-    statuses: Sequence[ClusterStatus], time_ahead_seconds: float = 0.0, *, asked_all: bool = True
+    statuses: Sequence[ClusterStatus], alarms: Sequence[Alarms] = (), *, asked_all: bool = True
 ) -> VerdictView:
-    """Judge the cluster by its nodes' statuses. With `asked_all`, a node whose status is missing has a problem."""
+    """Judge the cluster by its nodes' statuses and alarms. With `asked_all`, a node whose status is missing has a problem."""
     if not statuses:
         return VerdictView("unknown", 0, "Unknown: no node answers")
-    if contradictions := conflicts(statuses):
-        return VerdictView("inconsistent", 0, f"Inconsistent: {'; '.join(contradictions)}")
+    disagreement = "; ".join(conflicts(statuses)) or _first(node.disagreement for node in alarms)
+    if disagreement:
+        return VerdictView("inconsistent", 0, f"Inconsistent: {disagreement}", disagreement=disagreement)
     survey = Survey(statuses)
     problems = []
     facts = []
@@ -112,10 +125,12 @@ def verdict_of(
         if kind := survey.problem(member, asked_all=asked_all):
             problems.append(NodeProblemView(member.id, kind))
             facts.append(f"{member.id} {_PROBLEMS[kind].format(lag=survey.lag(member))}")
+    time_ahead_seconds = max((node.time_ahead_seconds for node in alarms), default=0.0)
     gap_seconds = round(time_ahead_seconds) if time_ahead_seconds >= TIME_AHEAD_SECONDS else 0
     if gap_seconds:
         facts.append(time_ahead_text(gap_seconds))
-    state, reason = _state(survey, has_problems=bool(facts))
+    clock_alarm = _first(node.clock_alarm for node in alarms)
+    state, reason = _state(survey, clock_alarm, has_problems=bool(facts))
     return VerdictView(
         state=state,
         may_fail=survey.spare_voters() if state in ("healthy", "degraded") else 0,
@@ -124,6 +139,7 @@ def verdict_of(
         voters_up=len(survey.voters & survey.up),
         problems=problems,
         time_ahead_seconds=gap_seconds,
+        clock_alarm=clock_alarm,
     )
 
 
@@ -158,7 +174,11 @@ def _duration(seconds: int) -> str:
     return f"{seconds} seconds"
 
 
-def _state(survey: Survey, *, has_problems: bool) -> tuple[str, str]:
+def _first(messages: Iterable[str]) -> str:
+    return next(filter(None, messages), "")
+
+
+def _state(survey: Survey, clock_alarm: str, *, has_problems: bool) -> tuple[str, str]:
     """Return the state, and the phrase that follows the count of nodes."""
     spare = survey.spare_voters()
     best_spare = survey.spare_voters(without=survey.assumed_voters)
@@ -166,6 +186,8 @@ def _state(survey: Survey, *, has_problems: bool) -> tuple[str, str]:
         return "unavailable", "no majority, so nothing can be booked"
     if not survey.has_leader():
         return "unavailable", "no leader, so nothing can be booked"
+    if clock_alarm:
+        return "unavailable", clock_alarm
     if spare < 0:
         leader_id = survey.newest.leader_id
         return "uncertain", f"{leader_id} has a majority only if learners are among the missing nodes"

@@ -41,3 +41,16 @@ async def test_time_ahead_is_in_verdict_diagnosis_and_metrics(node, monkeypatch)
     assert (body["state"], body["time_ahead_seconds"]) == ("degraded", 7200)
     assert (await (await node.get("/api/v1/cluster/diagnosis")).json())["time_ahead_seconds"] == 7200
     assert "deskraft_cluster_clock_ahead_seconds 7200" in await metrics(node)
+
+
+@pytest.mark.parametrize(
+    ("alarm", "state"), [("disagreement", "inconsistent"), ("clock_alarm", "unavailable")]
+)
+async def test_alarm_is_in_verdict_diagnosis_and_metrics(node, monkeypatch, alarm, state):
+    statistics = replace(node.replica.statistics(), **{alarm: "the reason"})
+    monkeypatch.setattr(node.replica, "statistics", lambda: statistics)
+    body = await verdict(node)
+    assert (body["state"], body["may_fail"], body[alarm]) == (state, 0, "the reason")
+    assert (await (await node.get("/api/v1/cluster/diagnosis")).json())[alarm] == "the reason"
+    lines = {"deskraft_cluster_healthy 0", f"deskraft_cluster_inconsistent {int(state == 'inconsistent')}"}
+    assert lines <= set(await metrics(node))

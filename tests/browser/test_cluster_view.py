@@ -78,6 +78,17 @@ async def test_cluster_view_is_accessible_while_metrics_load(
     await assert_accessible(page)
 
 
+async def test_alarms_are_shown_although_the_logs_match(cluster: ProcessCluster, open_page: OpenPage) -> None:
+    page = await open_page(next(iter(cluster)).url)
+    verdict = {"state": "unavailable", "may_fail": 0, "problems": [], "clock_alarm": "writes are paused"}
+    await page.route("**/api/v1/cluster/verdict", lambda route: route.fulfill(json=verdict))
+    await page.evaluate("location.hash = '#/cluster'")
+    await expect(page.locator("[data-health=down]")).to_contain_text("have jumped far ahead")
+    verdict.update(state="inconsistent", clock_alarm="", disagreement="n1 against n2")
+    await expect(page.locator("[data-health=down]")).to_contain_text("The nodes disagree")
+    await expect(page.locator("[data-copies=differ]")).to_be_visible()
+
+
 async def test_leader_failure_and_recovery_are_shown(cluster: ProcessCluster, open_page: OpenPage) -> None:
     leader = await cluster.wait_for_leader()
     serving = next(node for node in cluster if node is not leader)

@@ -54,6 +54,18 @@ def test_status_names_the_gap_in_time_and_the_remedy(shell, trio):
         assert "restore a backup" in result.stdout
 
 
+@pytest.mark.parametrize(
+    ("alarm", "state"), [("disagreement", "inconsistent"), ("clock_alarm", "unavailable")]
+)
+def test_alarm_of_one_node_fails_the_check(shell, trio, alarm, state):
+    own_verdict = {"state": state, "may_fail": 0, "summary": "", alarm: "the reason"}
+    trio[1].on("GET /api/v1/cluster/verdict", ok(own_verdict))
+    result = shell("cluster", "status", "--check", "--json")
+    report = json.loads(result.stdout)
+    assert (result.exit_code, report["state"], report["warnings"]) == (1, state, ["the reason"])
+    assert "the reason" in report["summary"]
+
+
 def test_demo_reports_the_gap_in_time_once(node, capsys, monkeypatch):
     monkeypatch.setattr(launcher, "TIME_CHECK_SECONDS", 0.0)
     healthy = {"state": "healthy", "may_fail": 1, "summary": ""}

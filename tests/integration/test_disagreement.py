@@ -131,6 +131,11 @@ async def test_runbook_finds_the_healthy_node_and_restores_its_state_everywhere(
         await type_block(cluster, "deskraft login admin; deskraft cluster snapshot")
         cluster["n3"].start()
         await wait_for_alarm(cluster, "n1 and n3 (a copy of n1) against n2")
+        for command in ("status --check", "doctor"):
+            status, output = await type_block(cluster, f"deskraft cluster {command}")
+            assert (status, "nodes disagree about the state" in output) == (1, True)
+        async with cluster.session.get(f"{cluster['n2'].url}/metrics") as response:
+            assert "deskraft_cluster_inconsistent 1" in await response.text()
 
         _, report = await type_block(cluster, examine)
         assert re.findall(r"saved/(n\d) .*\n.*differs from the replayed state", report) == ["n1"]

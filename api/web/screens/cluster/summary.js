@@ -33,6 +33,7 @@ export function verdictText(verdict) {
 }
 
 function toleranceText(verdict) {
+  if (verdict.clock_alarm) return translate("cluster.clockJumpHint");
   if (verdict.state === "uncertain") return translate("cluster.uncertainHint");
   if (verdict.voters_up < verdict.majority) return translate("cluster.downHint", { count: verdict.majority });
   if (verdict.state === "unavailable") return translate("cluster.electing");

@@ -16,11 +16,11 @@ from rich.live import Live
 from rich.text import Text
 
 from deskraft.client.cli import context, render, terminal
-from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_time_ahead, strays, verdict
+from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, strays, verdict
 from deskraft.client.doctor import spare_advice
 from deskraft.client.errors import NoNodeAnswers
 from deskraft.client.models import Cluster, Verdict
-from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, time_ahead_text
+from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, conflicts, time_ahead_text
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -37,6 +37,11 @@ class Report(NamedTuple):
     def as_json(self) -> dict[str, object]:
         """Return the document that `--json` prints."""
         warnings = render.warnings(self.views)
+        # Scripts that are older than `state` look only at the warnings.
+        if self.verdict.disagreement and not conflicts(render.statuses(self.views)):
+            warnings.append(self.verdict.disagreement)
+        if self.verdict.clock_alarm:
+            warnings.append(self.verdict.clock_alarm)
         if gap_seconds := self.verdict.time_ahead_seconds:
             warnings.append(f"{time_ahead_text(gap_seconds)}. {TIME_AHEAD_REMEDY}")
         return {"nodes": self.views, "warnings": warnings, **msgspec.structs.asdict(self.verdict)}
@@ -81,7 +86,7 @@ def status(check: bool, watch: bool, interval: float) -> None:
     """Show the cluster's health and each node's state.
 
     The first line is the verdict: Healthy, Degraded (a node has a problem, no node may fail, or the cluster's time is ahead),
-    Unavailable (no majority or no leader) or Inconsistent (nodes contradict each other). It also says how many more nodes may
+    Unavailable (nothing can be booked) or Inconsistent (nodes contradict each other). It also says how many more nodes may
     fail. Only administrators see whether a node that is down votes; for other users the verdict assumes that it does, or is
     Uncertain.
 
@@ -112,11 +117,10 @@ async def _report(client: Client) -> Report:
     views = await ask_all(client)
     has_expired = client.session is not None and client.session.expires_at <= time.time()
     if has_expired and Survey(render.statuses(views)).has_leader():
-        await (
-            client.cluster()
-        )  # This renews the session, so that an administrator's verdict includes votes and disks.
+        # This renews the session, so that an administrator's verdict includes votes and disks.
+        await client.cluster()
         views = await ask_all(client)
-    return Report(views, verdict(views, await ask_time_ahead(client, views)))
+    return Report(views, verdict(views, await ask_verdicts(client, views)))
 
 
 def _watch(interval: float) -> None:

@@ -15,9 +15,9 @@ if TYPE_CHECKING:
     from deskraft.client._async_client import Client
 
 
-def verdict(views: Sequence[NodeView], time_ahead_seconds: float = 0.0) -> Verdict:
+def verdict(views: Sequence[NodeView], own_verdicts: Sequence[Verdict] = ()) -> Verdict:
     """Summarise the nodes' responses."""
-    return verdict_of(statuses(views), time_ahead_seconds)
+    return verdict_of(statuses(views), own_verdicts)
 
 
 async def ask_all(client: Client) -> list[NodeView]:
@@ -54,13 +54,14 @@ def strays(views: Sequence[NodeView]) -> list[NodeView]:
     return [view for view in views if view.answer is None and node_at(view.server, members) is None]
 
 
-async def ask_time_ahead(client: Client, views: Sequence[NodeView]) -> int:
-    """Return by how many seconds the cluster's time is ahead of the clocks, according to the nodes that responded."""
+async def ask_verdicts(client: Client, views: Sequence[NodeView]) -> list[Verdict]:
+    """Return the own verdicts of the nodes that responded, which carry their alarms."""
 
-    async def ask(server: str) -> int:
+    async def ask(server: str) -> Verdict | None:
         try:
-            return (await client.verdict(server)).time_ahead_seconds
+            return await client.verdict(server)
         except DeskraftError:  # Nodes before 0.8.0 have no verdict.
-            return 0
+            return None
 
-    return max(await asyncio.gather(*(ask(view.server) for view in views if view.answer is not None)))
+    answers = await asyncio.gather(*(ask(view.server) for view in views if view.answer is not None))
+    return [answer for answer in answers if answer is not None]
