@@ -124,6 +124,7 @@ async def test_runbook_finds_the_healthy_node_and_restores_its_state_everywhere(
         await admin.transfer_leadership("n1")
         cluster["n3"].kill()
         await admin.book_local("A1", day, "10:00")
+        await cluster.wait_until_equal(READY_SECONDS)  # n2 may have answered before n1 had the booking.
         os.kill(cluster["n1"].pid, signal.SIGWINCH)
         await wait_for_alarm(cluster, "n1 against n2")
         for hour in (11, 12, 13):
