@@ -3,7 +3,10 @@
 import io
 
 import openpyxl
+import pytest
 
+from deskraft.api.booking.reports import people_tally
+from deskraft.statemachine.booking.passes import store
 from deskraft.wire.people_report import UsageView
 from deskraft.wire.spaces import WEEKDAYS
 from tests.api.conftest import expect_problem
@@ -26,6 +29,10 @@ async def rows(office, first=1, last=5, more=""):
     names = UsageView.__struct_fields__
     assert report["total"] == {name: sum(row[name] for row in report["rows"]) for name in names}
     return [(row["name"], {name: row[name] for name in names if row[name]}) for row in report["rows"]]
+
+
+async def is_incomplete(office, first, last):
+    return (await office.get(path(office, first, last), office.admin))["charges_incomplete"]
 
 
 async def test_rows_have_hours_net_charges_and_no_shows(office):
@@ -82,12 +89,51 @@ async def test_report_beyond_retention_has_no_names_and_says_that_charges_are_mi
     await office.set(keep_history_months=1)
     await office.grant(1)
     await office.book(1, slots=2)
-    assert not (await office.get(path(office), office.admin))["charges_incomplete"]
+    assert not await is_incomplete(office, 1, 5)
     for day in (20, 70):
         await office.go_to(day, 10)
     assert await rows(office) == [("", {"desk_hours": 2})]
-    assert (await office.get(path(office), office.admin))["charges_incomplete"]
-    assert not (await office.get(path(office, 60, 70), office.admin))["charges_incomplete"]
+    assert await is_incomplete(office, 1, 5)
+    assert not await is_incomplete(office, 60, 70)
+
+
+async def test_charge_made_long_ahead_counts_while_its_date_is_retained(office):
+    await office.set(keep_history_months=1)
+    await office.grant(1)
+    await office.book(60)
+    for day in (70, 75):
+        await office.go_to(day, 10)
+    assert await rows(office, 55, 65) == [("alice", {"desk_hours": 1, "charged_days": 1})]
+    await office.go_to(100, 10)
+    assert await rows(office, 55, 65) == [("", {"desk_hours": 1})]
+    assert await is_incomplete(office, 55, 65)
+
+
+@pytest.mark.parametrize("moves_away", [False, True])
+async def test_report_warns_of_a_carried_charge_however_early_it_was_made(office, monkeypatch, moves_away):
+    await office.grant(9)
+    with monkeypatch.context() as patch:
+        patch.setattr(store, "MAX_LEDGER_LINES_PER_HOLDER", 2)
+        early = await office.book(90)
+        await office.book(1)
+    await office.go_to(2, 10)
+    await office.book(3)
+    if moves_away:
+        await office.post(early + "/move", {"date": office.day(99), "time": "10:00"}, office.alice)
+    assert await is_incomplete(office, 85, 95)
+    assert not await is_incomplete(office, 3, 5)
+
+
+async def test_report_warns_of_a_charge_that_a_full_ledger_has_deleted(office, monkeypatch):
+    for module in (store, people_tally):
+        monkeypatch.setattr(module, "MAX_LEDGER_LINES", 2)
+    await office.grant(1)
+    await office.book(1)
+    assert not await is_incomplete(office, 1, 5)
+    for unit in ("day", "room_hour"):
+        await office.grant(1, unit=unit, user_id=office.bob_id)
+    assert await rows(office) == [("alice", {"desk_hours": 1})]
+    assert await is_incomplete(office, 1, 5)
 
 
 async def test_workbook_has_numbers_and_keeps_names_as_text(office):

@@ -9,15 +9,13 @@ from datetime import date
 
 from deskraft.api.core.local_time import instant_of_cell, zone_of
 from deskraft.api.core.transport.pacing import paced
-from deskraft.node.archive.columns import NO_PERSON, Batch, person_key
+from deskraft.node.archive.columns import HOUR_MS, NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_statistics import Span, all_batches
 from deskraft.statemachine.booking.passes.model import LedgerLine
+from deskraft.statemachine.limits import MAX_LEDGER_LINES
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
 from deskraft.statemachine.state import State
-
-# A charge without a date makes a report incomplete if it was made at most this long before the report's first day.
-BOOKED_AHEAD_MS = 31 * 24 * 3_600_000
 
 
 @dataclass(slots=True)
@@ -48,17 +46,31 @@ class PeopleTally:
         self._state = state
         self._spans = {span.space.id: span for span in spans}
         self.by_person: dict[int, Usage] = defaultdict(Usage)
-        self.charges_incomplete = False
+        # No charge for the spans is older than this time, because a charge is never older than its booking.
+        self._charged_since_ms = min((span.start_cell for span in spans), default=0) * CELL_MS
+        self._undated_until_ms = -1  # The time of the latest charge whose date the ledger may have lost.
+
+    @property
+    def charges_incomplete(self) -> bool:
+        """Whether a charge that has lost its date may belong to the spans."""
+        return self._undated_until_ms >= self._charged_since_ms
 
     async def count_bookings(self, archive: ArchiveReader) -> None:
         """Add the booked time within the spans, and the no-shows that start within them."""
         async for batch in all_batches(self._state, archive, list(self._spans.values())):
             span = self._spans[batch.space_id]
+            self._note_earliest_booking(batch, span)
             if batch.status == "confirmed":
                 self._count_time(batch, span)
             elif batch.status == "released":
                 for person in batch.beginning_in(span.start_cell, span.end_cell).people:
                     self.by_person[person].no_shows += 1
+
+    def _note_earliest_booking(self, batch: Batch, span: Span) -> None:
+        for start, cells, lead_hours in zip(batch.starts, batch.cells, batch.leads, strict=True):
+            if start < span.end_cell and start + cells > span.start_cell:
+                created_ms = start * CELL_MS - (lead_hours + 1) * HOUR_MS  # The lead is rounded down.
+                self._charged_since_ms = min(self._charged_since_ms, created_ms)
 
     def _count_time(self, batch: Batch, span: Span) -> None:
         is_room = [self._state.spaces.is_room(batch.space_id, seat_id) for seat_id in batch.seat_ids]
@@ -76,19 +88,28 @@ class PeopleTally:
     async def count_charges(self, first: date, last: date) -> None:
         """Add the charges and refunds for these local dates. A group's passes count for the member who spent them."""
         days = range(first.toordinal(), last.toordinal() + 1)
-        start_ms = min((span.start_cell for span in self._spans.values()), default=0) * CELL_MS
         first_named_days = {space_id: self._first_named_day(span) for space_id, span in self._spans.items()}
+        passes = self._state.passes
+        if passes.ledger and passes.count > MAX_LEDGER_LINES:
+            # A full ledger may have deleted its oldest lines without a trace.
+            self._undated_until_ms = next(iter(passes.ledger.values())).at_ms
         # The order does not matter here, and copying a full ledger in its order would hold up the event loop.
-        lines: list[LedgerLine] = list(dict.values(self._state.passes.ledger))
+        lines: list[LedgerLine] = list(dict.values(passes.ledger))
         async for line in paced(lines):
             if line.kind not in ("spent", "refunded"):
                 continue
             if not line.day:
-                self.charges_incomplete |= line.at_ms >= start_ms - BOOKED_AHEAD_MS
+                self._undated_until_ms = max(self._undated_until_ms, line.at_ms)
             elif line.day in days and line.space_id in self._spans:
                 is_named = line.day >= first_named_days[line.space_id]
                 person = person_key(line.user_id) if is_named else NO_PERSON
                 self.by_person[person].charged[line.key.unit] -= line.amount
+                if line.kind == "refunded" and not self._has_date(line.reverses):
+                    self._charged_since_ms = 0  # The booking may have left the spans, so its age is unknown.
+
+    def _has_date(self, line_number: int) -> bool:
+        line = self._state.passes.ledger.get(line_number)
+        return line is not None and line.day != 0
 
     def _first_named_day(self, span: Span) -> int:
         """Return the first date within the space's retention period. The ledger is anonymised later than the bookings."""

@@ -7,11 +7,12 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking.passes.model import AccountKey
+from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.limits import LEDGER_SWEEP_STEP
-from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -32,10 +33,18 @@ def purge_places(tables: Tables, cutoffs: Mapping[str, int]) -> bool:
             line.at_ms < cutoffs.get(line.space_id, 0) * CELL_MS
             and line.booking_id not in tables.bookings.by_id
         ):
-            passes.ledger[line.number] = replace(line, booking_id="", space_id="", day=0)
+            passes.ledger[line.number] = _anonymised(tables, line, cutoffs[line.space_id])
     if numbers.stop <= passes.count:
         passes.swept = numbers[-1]
     return not passes.swept
+
+
+def _anonymised(tables: Tables, line: LedgerLine, cutoff_cell: int) -> LedgerLine:
+    """Return the line without its booking. A date within the retention period stays, because reports count by it."""
+    first_retained_day = EPOCH_DAY + cutoff_cell // CELLS_PER_DAY
+    if tables.version >= gates.CHARGE_KEEPS_RETAINED_DATE and line.day >= first_retained_day:
+        return replace(line, booking_id="")
+    return replace(line, booking_id="", space_id="", day=0)
 
 
 def close_accounts(tables: Tables, context: ApplyContext, user_id: str = "", group_id: str = "") -> None:

@@ -138,3 +138,16 @@ def test_full_ledger_keeps_its_totals_from_rules_version_5(version: int, amounts
 def test_refusal_names_the_lacking_unit_from_rules_version_8(version: int, unit: str) -> None:
     outcome = selling(version).book(user="bob")
     assert (outcome.code, outcome.result.unit) == ("no-pass", unit)
+
+
+@pytest.mark.parametrize(("version", "day"), [(7, 0), (8, TODAY + 60)])
+def test_old_charge_keeps_a_retained_date_from_rules_version_8(version: int, day: int) -> None:
+    world = selling(version)
+    assert world.revise(keep_history_months=1).ok
+    start = FREE_CELL + 60 * CELLS_PER_DAY
+    world.booked(start=start, grid=world.grid((start, 1)))
+    for days_later in (10, 15):
+        world.now_ms = (start + days_later * CELLS_PER_DAY) * CELL_MS
+        world.batch()
+    _, charge = world.state.passes.ledger.values()
+    assert (charge.booking_id, charge.day) == ("", day)
