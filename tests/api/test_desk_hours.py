@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
+from deskraft.api.core.transport import pacing
+from deskraft.api.core.views.unusable_passes import after_switch
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, Lot
 from deskraft.statemachine.spaces.spaces.model import Policy
 from deskraft.statemachine.versions import needed
@@ -118,6 +122,21 @@ async def test_switch_and_grant_warn_of_a_unit_that_cannot_be_spent(office):
     assert unusable(await office.grant(2)) == [("alice", "day")]
     assert unusable(await office.grant(2, unit="desk_hour")) == []
     assert unusable(await switch(office, on=False)) == [("team", "desk_hour"), ("alice", "desk_hour")]
+
+
+async def test_scan_for_a_switch_lets_other_tasks_run_and_stops_at_its_limit(office, monkeypatch):
+    monkeypatch.setattr(pacing, "ROWS_A_TURN", 1)
+    for user_id in office.alice_id, office.bob_id:
+        await office.grant(2, user_id=user_id)
+    preview = await office.node.patch(HQ + "?dry_run=true", {"policy": {"desks_by_hour": True}}, office.admin)
+    assert unusable(await good(preview)) == [("alice", "day"), ("bob", "day")]
+    state = office.node.replica.state
+    before = state.spaces.rules["hq"]
+    await switch(office)
+    other_task_ran = asyncio.Event()
+    asyncio.get_running_loop().call_soon(other_task_ran.set)
+    assert len(await after_switch(state, before, state.spaces.rules["hq"], 1)) == 1
+    assert other_task_ran.is_set()
 
 
 async def test_own_or_group_policy_without_the_switch_warns(office):

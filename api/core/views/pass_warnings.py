@@ -10,7 +10,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain, islice
 
 from deskraft.api.core.views.people import person_view
-from deskraft.api.core.views.unusable_passes import after_switch
 from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
@@ -34,7 +33,6 @@ def space_warnings(state: State, rules: SpaceRules, before: SpaceRules | None = 
         _general_warnings(rules),
         _group_warnings(state, rules),
         *([_own_warnings(state, rules, state.accounts.own_limits)] if _charges_anyone(rules) else []),
-        after_switch(state, before or rules, rules),
     )
     return list(islice(dict.fromkeys(warnings), MAX_WARNINGS))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy
 from deskraft.statemachine.booking.passes.model import AccountKey
@@ -94,14 +95,25 @@ def unusable_text(holder: str, unit: Unit) -> str:
     )
 
 
-def after_switch(state: State, before: SpaceRules, rules: SpaceRules) -> Iterator[PolicyWarningView]:
-    """Yield a warning for each balance that a change of a space's rules makes unusable."""
+async def after_switch(
+    state: State, before: SpaceRules, rules: SpaceRules, limit: int
+) -> list[PolicyWarningView]:
+    """Return warnings for up to `limit` balances that a change of a space's rules makes unusable."""
     if _pricing(before) == _pricing(rules):
-        return
+        return []
     earlier = Spending(state, before)
     later = Spending(state, rules)
-    unusable = filter(later.is_unusable, state.passes.accounts)
-    yield from later.warnings(key for key in unusable if not earlier.is_unusable(key))
+
+    def spenders(key: AccountKey) -> int:
+        return len(state.accounts.members.get(key.group_id, ())) or 1
+
+    warnings: list[PolicyWarningView] = []
+    async for key in paced(list(state.passes.accounts), weight=spenders):
+        if len(warnings) >= limit:
+            break
+        if not earlier.is_unusable(key):
+            warnings += later.warnings([key])
+    return warnings
 
 
 def _pricing(rules: SpaceRules) -> object:
