@@ -10,7 +10,8 @@ import click
 import msgspec
 
 from deskraft.client.cli import completion, context, hints, render, terminal, typed_arguments
-from deskraft.client.cli.commands.spaces import table_reading
+from deskraft.client.cli.commands.booking import lost_refunds
+from deskraft.client.cli.pass_amounts import shortfall_text
 from deskraft.client.cli.people import named
 from deskraft.client.errors import NoNodeAnswers, Refused
 from deskraft.client.models import (
@@ -58,9 +59,13 @@ def print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> 
             space = spaces.get(place.space_id)
             when = render.span(place.starts_at, place.ends_at, space.timezone if space else None)
             terminal.echo(f"    free instead: {place.seat_id}  {when}", err=True)
+    if refused.problem.items and refused.problem.contact:
+        terminal.echo(f"Front desk: {refused.problem.contact}", err=True)
 
 
 def format_refusal(item: Placed | Occurrence | Moved | PreviewedDate) -> str:
+    if item.unit and item.limit:
+        return f"{item.code} ({shortfall_text(item.limit, item.left or 0, item.unit, item.renews_on)})"
     parts = [
         f"{name} {value}" for name, value in (("limit", item.limit), ("left", item.left)) if value is not None
     ]
@@ -68,18 +73,6 @@ def format_refusal(item: Placed | Occurrence | Moved | PreviewedDate) -> str:
         if at is not None:
             parts.append(f"{name} {at:%Y-%m-%d %H:%M %Z}")
     return f"{item.code} ({', '.join(parts)})" if parts else item.code
-
-
-async def _loses_plan_passes(client: Client, booking_id: str) -> bool:
-    """Return whether cancelling loses a refund in a unit of which the caller has a monthly plan."""
-    try:
-        preview = await client.passes.refund(booking_id)
-    except Refused:
-        return False  # The cancellation reports what is wrong.
-    if not preview.expired:
-        return False
-    own_passes = await client.passes.mine(limit=1)
-    return any(balance.plan and balance.unit == preview.unit for balance in own_passes.balances)
 
 
 def describe_booking(what: str, booking: Booking, spaces: dict[str, Space]) -> str:
@@ -354,8 +347,7 @@ def cancel(booking_id: str, date: str | None, time: str | None, reason: str) -> 
             resolved_id = await typed_arguments.booking_id_or_seat(client, booking_id)
         else:
             resolved_id = (await typed_arguments.booking_at(client, booking_id, date, time)).id
-        if table_reading.is_interactive() and await _loses_plan_passes(client, resolved_id):
-            context.confirm("The passes that paid for it have expired, so you lose them. Cancel it anyway?")
+        await lost_refunds.confirm_booking(client, resolved_id)
         return await client.cancel(resolved_id, reason=reason)
 
     booking = context.run(work, explain=lambda refused: hints.advise(refused, booking=booking_id))

@@ -10,6 +10,7 @@ import click
 from rich.console import RenderableType
 
 from deskraft.client.cli import completion, context, render
+from deskraft.client.cli.pass_amounts import amount_text
 from deskraft.client.models import PeopleReport, PersonUsage, Usage
 
 INCOMPLETE = "Charges may be missing: the ledger no longer has the dates of some charges from that time."
@@ -62,12 +63,10 @@ def _name(row: PersonUsage) -> str:
 
 def _cells(usage: Usage) -> list[str]:
     amounts = {
-        "desk hour": usage.charged_desk_hours,
-        "room hour": usage.charged_room_hours,
-        "desk day": usage.charged_days,
+        "desk_hour": usage.charged_desk_hours,
+        "room_hour": usage.charged_room_hours,
+        "day": usage.charged_days,
     }
-    charged = [
-        f"{round(amount, 2)} {unit}{'' if amount == 1 else 's'}" for unit, amount in amounts.items() if amount
-    ]
+    charged = [amount_text(round(amount, 2), unit) for unit, amount in amounts.items() if amount]
     hours = [str(round(amount, 2)) for amount in (usage.desk_hours, usage.room_hours)]
     return [*hours, ", ".join(charged) or "–", str(usage.no_shows)]

@@ -14,6 +14,7 @@ import click
 from deskraft.client.cli import completion, context, hints, render
 from deskraft.client.cli.commands.booking.bookings import user_id_of
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
+from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text
 from deskraft.client.private_files import write_private
 from deskraft.wire.passes import BalanceView, CostView, LedgerLineView, LotView, MonthlyLimitView
 
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
     from deskraft.client._async_client import Client
 
-_UNITS = {"day": "desk day", "room_hour": "room hour", "desk_hour": "desk hour"}
 _PAGE = 200
 _user = click.option("--user", "login", metavar="LOGIN", type=completion.USER, help="A person's passes.")
 _group = click.option("--group", "group_id", type=completion.GROUP, help="A group's passes.")
@@ -87,7 +87,7 @@ def cost(space_id: str, seat: str, date: str, time: str, slots: int) -> None:
     price = context.run(work, hints.advise)
     text = "It needs no pass."
     if price.unit is not None:
-        text = f"It costs {_amount(price.amount, price.unit)}. You have {price.balance:g}."
+        text = f"It costs {amount_text(price.amount, price.unit)}. You have {price.balance:g}."
     if price.renews_on:
         text += f" Your plan renews on {price.renews_on}."
     context.show(price, text)
@@ -106,12 +106,12 @@ def refund(booking_id: str) -> None:
     preview = context.run(lambda client: client.passes.refund(booking_id), hints.advise)
     lines = ["It has paid nothing."]
     if preview.unit is not None:
-        lines = [f"It has paid {_amount(preview.paid, preview.unit)}."]
+        lines = [f"It has paid {amount_text(preview.paid, preview.unit)}."]
         for action, amount in (("Cancelling", preview.if_cancelled), ("Ending", preview.if_ended)):
             if amount is not None:
-                lines.append(f"{action} it now refunds {_amount(amount, preview.unit)}.")
+                lines.append(f"{action} it now refunds {amount_text(amount, preview.unit)}.")
         if preview.expired:
-            lines.append(f"Expired since, and so not refunded: {_amount(preview.expired, preview.unit)}.")
+            lines.append(f"Expired since, and so not refunded: {amount_text(preview.expired, preview.unit)}.")
     context.show(preview, *lines, hint="It is too late to cancel it." if preview.if_cancelled is None else "")
 
 
@@ -119,7 +119,13 @@ def _adjustment(name: str, explanation: str) -> None:
     @click.argument("amount", type=float)
     @_user
     @_group
-    @click.option("--unit", type=click.Choice(list(_UNITS)), default="day", help="What the passes pay for.")
+    @click.option(
+        "--unit",
+        type=click.Choice(list(UNIT_NAMES)),
+        default="day",
+        show_default=True,
+        help="What the passes pay for.",
+    )
     @click.option(
         "--expires",
         type=click.DateTime(["%Y-%m-%d"]),
@@ -178,7 +184,10 @@ def _adjustment(name: str, explanation: str) -> None:
 
 _adjustment(
     "grant",
-    "Grant passes to a person or a group, as staff.\n\n\b\nExample:\n  deskraft passes grant 7.5 --group founders --unit room_hour",
+    "Grant passes to a person or a group, as staff.\n\n\b\nExamples:\n"
+    "  deskraft passes grant 10 --user ann --unit desk_hour\n"
+    "  deskraft passes grant 40 --user ann --unit desk_hour --repeat monthly\n"
+    "  deskraft passes grant 7.5 --group founders --unit room_hour",
 )
 _adjustment(
     "correct",
@@ -189,7 +198,7 @@ _adjustment(
 @passes.command("stop-plan")
 @_user
 @_group
-@click.option("--unit", type=click.Choice(list(_UNITS)), required=True, help="The unit of the plan.")
+@click.option("--unit", type=click.Choice(list(UNIT_NAMES)), required=True, help="The unit of the plan.")
 @context.writing
 def stop_plan(login: str | None, group_id: str | None, unit: Any) -> None:
     """Stop a monthly plan, as staff. The current month's passes stay.
@@ -209,7 +218,7 @@ def stop_plan(login: str | None, group_id: str | None, unit: Any) -> None:
 
 
 def _change_text(holder: str | None, line: LedgerLineView) -> str:
-    balance = _amount(line.balance, line.unit)
+    balance = amount_text(line.balance, line.unit)
     if line.kind == "plan-stopped":
         return f"The plan is stopped. {holder} keeps {balance}."
     if line.kind == "plan-changed":
@@ -260,10 +269,6 @@ async def _holder(client: Client, login: str | None, group_id: str | None) -> di
     return {"user_id": await user_id_of(client, login) if login else "", "group_id": group_id or ""}
 
 
-def _amount(amount: float, unit: str) -> str:
-    return f"{amount:g} {_UNITS.get(unit, unit)}{'' if amount == 1 else 's'}"
-
-
 def _whose(item: BalanceView | LedgerLineView) -> str:
     names = [item.group.name if item.group else "", render.person(item.user) if item.user else ""]
     return ": ".join(filter(None, names))
@@ -293,7 +298,7 @@ def _balances(balances: Iterable[BalanceView]) -> Table:
     for balance in balances:
         expiring = ", ".join(_ending(lot) for lot in balance.lots if lot.expires_on or lot.valid_until)
         expiring = "; ".join(filter(None, (expiring, _plan_text(balance))))
-        table.add_row(_whose(balance), _amount(balance.balance, balance.unit), expiring)
+        table.add_row(_whose(balance), amount_text(balance.balance, balance.unit), expiring)
     return table
 
 
@@ -303,6 +308,6 @@ def _ledger(lines: Iterable[LedgerLineView]) -> Table:
         purpose = line.reason or " ".join(
             filter(None, (line.space_id, line.date, line.cause and f"({line.cause})"))
         )
-        left = _amount(line.balance, line.unit)
+        left = amount_text(line.balance, line.unit)
         table.add_row(render.utc(line.at), _whose(line), line.kind, f"{line.amount:+g}", left, purpose)
     return table

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from deskraft.client.cli import completion, context, hints, render, terminal
+from deskraft.client.cli.commands.booking import lost_refunds
 from deskraft.client.cli.commands.booking.bookings import (
     check_in_hint,
     describe_booking,
@@ -17,7 +18,7 @@ from deskraft.client.cli.commands.booking.bookings import (
     wish_of,
 )
 from deskraft.client.errors import Refused
-from deskraft.client.models import Moved, Planned, Series, SeriesPreview, SeriesRecord, Space
+from deskraft.client.models import GivenUp, Moved, Planned, Series, SeriesPreview, SeriesRecord, Space
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -38,7 +39,12 @@ def away(first: str, last: str | None, reason: str) -> None:
       deskraft away tomorrow
       deskraft away monday "$(date -I -d '2 weeks')" --reason holiday
     """
-    result = context.run(lambda client: client.cancel_days(first, last, reason=reason))
+
+    async def work(client: Client) -> GivenUp:
+        await lost_refunds.confirm_days(client, first, last or first)
+        return await client.cancel_days(first, last, reason=reason)
+
+    result = context.run(work)
     kept_suffix = f", {len(result.kept)} kept: too late to cancel" if result.kept else ""
     context.show(result, f"Cancelled {len(result.cancelled)} bookings{kept_suffix}.")
 
@@ -267,9 +273,12 @@ def series_cancel(series_id: str, from_booking_id: str | None, reason: str) -> N
       deskraft series cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
       deskraft series cancel 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d --from BOOKING --reason "a new job"
     """
-    result = context.run(
-        lambda client: client.cancel_series(series_id, from_booking_id=from_booking_id, reason=reason)
-    )
+
+    async def work(client: Client) -> GivenUp:
+        await lost_refunds.confirm_series(client, series_id, from_booking_id)
+        return await client.cancel_series(series_id, from_booking_id=from_booking_id, reason=reason)
+
+    result = context.run(work)
     kept_suffix = f", {len(result.kept)} kept: too late to cancel" if result.kept else ""
     context.show(result, f"Cancelled {len(result.cancelled)} bookings{kept_suffix}.")
 
