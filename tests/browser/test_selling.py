@@ -83,6 +83,26 @@ async def test_second_plan_is_not_sold_and_the_offer_follows_the_balance(node, o
     await expect(page.locator(".desk-sale")).to_be_visible()
 
 
+async def test_plan_of_her_group_does_not_prevent_her_own(node, open_page):
+    alice, admin = await sell_hours(node), await node.admin()
+    await called(node, admin, "/api/v1/admin/groups", {"id": "team", "name": "Team"})
+    await node.post("/api/v1/admin/groups/team/members", {"add": [await id_of(node, alice)]}, admin)
+    grant = {"group_id": "team", "unit": "desk_hour", "amount": 0.5, "repeat": "monthly"}
+    await called(node, admin, "/api/v1/admin/passes", grant)
+    page = await sale_to_alice(node, open_page)
+    await expect(page.locator("dialog [name=amount]")).to_have_value("0.5")
+    await page.locator("dialog [name=monthly]").check()
+    await submit(page)
+    await expect(page.locator("#toasts")).to_contain_text("Sold to alice")
+
+
+async def test_empty_passes_screen_does_not_advise_a_rule_that_is_on(node, page):
+    await sell_hours(node)
+    await page.goto(str(node.client.make_url("/#/desk/passes")))
+    await page.reload()
+    await expect(page.locator(".passes")).to_contain_text("grant a pack or a monthly plan")
+
+
 async def test_walk_in_just_before_the_hour_does_not_pay_for_the_hour_that_ends(node, open_page):
     node.replica.set_clock(f"{MONDAY}T14:55:00+03:00")
     await sell_hours(node)

@@ -18,9 +18,9 @@ const PASSES = "/api/v1/admin/passes";
 /** Return the least amount that makes a cost affordable. Hours are sold in quarters. */
 const shortfallOf = ({ amount, balance }) => Math.ceil(Math.round((amount - balance) * 60) / 15) / 4;
 
-async function hasPlan(userId, unit) {
+async function hasOwnPlan(userId, unit) {
   const { items } = await api.get(PASSES, { user_id: userId });
-  return items.some((balance) => balance.unit === unit && balance.plan);
+  return items.some((balance) => balance.unit === unit && balance.plan && !balance.group);
 }
 
 export class Sale {
@@ -70,7 +70,7 @@ export class Sale {
     const text = JSON.stringify(body);
     if (this.attempt?.text !== text) {
       // A second plan would grant nothing before the next renewal.
-      if (body.repeat && (await hasPlan(person.id, unit)))
+      if (body.repeat && (await hasOwnPlan(person.id, unit)))
         throw new ValidationError(translate("desk.sale.hasPlan"));
       this.attempt = { text, key: newKey() };
     }

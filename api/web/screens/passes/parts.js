@@ -12,6 +12,8 @@ import { button, toast } from "../../lib/ui.js";
 
 const MAX_NAMED = 5; // Holders that one warning names.
 
+const amountCell = (text) => el("td", { class: "passes-amount", text });
+
 export const holderText = ({ user, group }) =>
   group ? translate("passes.ofGroup", { name: group.name }) : user ? nameOf(user) : "";
 
@@ -49,7 +51,7 @@ export function lotsText({ lots, unit, plan }) {
 export function balanceRow(balance, named, ...actions) {
   const amount = amountText(balance.balance, balance.unit);
   const cells = named
-    ? [holderText(balance), amount, lotsText(balance)]
+    ? [holderText(balance), amountCell(amount), lotsText(balance)]
     : [amount, [holderText({ ...balance, user: null }), lotsText(balance)].filter(Boolean).join(" · ")];
   return tableRow([...cells, ...actions], { data: { balance: balance.unit } });
 }
@@ -88,8 +90,8 @@ function lineRow(line, named) {
   return tableRow(
     [
       lineTitle(line),
-      line.amount ? `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}` : "",
-      translate("passes.left", { amount: amountText(line.balance, line.unit) }),
+      amountCell(line.amount ? `${line.amount < 0 ? "−" : "+"}${amountText(line.amount, line.unit)}` : ""),
+      amountCell(translate("passes.left", { amount: amountText(line.balance, line.unit) })),
       [localMoment(line.at), ...details].filter(Boolean).join(" · "),
     ],
     { data: { line: line.kind } },

@@ -150,6 +150,14 @@ async function readBalances(path, count) {
   return { items, next };
 }
 
+/** Build the empty state, which names the next step. */
+function noBalances(filter, isSelling) {
+  if (filter.user_id) return empty(translate("passes.noneOfPerson"));
+  if (isSelling) return empty(translate("passes.noneSold"));
+  const setUp = isAdmin() ? linkButton(translate("passes.setUp"), hash("admin/spaces")) : null;
+  return empty(translate("passes.noneYet"), setUp);
+}
+
 function show(container, { user_id: userId }) {
   const body = el("div", { class: "passes", tabindex: -1 });
   /** @type {Record<string, string>} */
@@ -176,19 +184,19 @@ function show(container, { user_id: userId }) {
   };
   let exempt;
   const read = async () => {
-    exempt ??= await spaces().then(exemptNotes);
+    const all = await spaces();
+    exempt ??= await exemptNotes(all);
     const paths = [ALL, `${ALL}/ledger`].map((path) => `${path}?${new URLSearchParams(filter)}`);
     const [held, ledger] = await Promise.all([readBalances(paths[0], balances.length), api.get(paths[1])]);
-    return { paths, held, ledger };
+    return { paths, held, ledger, isSelling: all.some(requiresPasses) };
   };
   let drawn = "";
-  const draw = ({ paths, held, ledger }) => {
+  const draw = ({ paths, held, ledger, isSelling }) => {
     // Most bookings change no balance, and must not close an open menu or the ledger's further pages.
     const content = JSON.stringify([paths, ledger, held]);
     if (content === drawn) return;
     drawn = content;
     balances = [];
-    const setUp = isAdmin() && linkButton(translate("passes.setUp"), hash("admin/spaces"));
     fill(
       body,
       filter.user_id &&
@@ -206,10 +214,7 @@ function show(container, { user_id: userId }) {
             held.next,
             rowsOf,
           )
-        : empty(
-            translate(filter.user_id ? "passes.noneOfPerson" : "passes.noneYet"),
-            (!filter.user_id && setUp) || null,
-          ),
+        : noBalances(filter, isSelling),
       ledger.items.length > 0 && [
         ledgerSection(paths[1], ledger, "items", true),
         el(
