@@ -92,7 +92,7 @@ async def test_anonymous_visitor_selects_slots_registers_books_and_undoes_bookin
     await form.locator("[name=username]").fill("mouse")
     await form.locator("[name=password]").fill(PASSWORD)
     await form.locator("button[type=submit]").click()
-    await expect(bar(page).get_by_role("heading")).to_have_text("Booked: A3 · 10:00–12:00")
+    await expect(bar(page).get_by_role("heading")).to_have_text("Booked: Desk A3 · 10:00–12:00")
     await expect(bar(page).locator(".main")).to_have_text("Done")
     await expect(bar(page)).to_contain_text(f"{in_words(DAY)} · 2\u00a0h")
     await expect(bar(page).get_by_text(SPACES[0]["name"])).to_be_visible()
@@ -106,7 +106,7 @@ async def test_anonymous_visitor_selects_slots_registers_books_and_undoes_bookin
     assert (await coming.value).suggested_filename == f"deskraft-A3-{date_of(DAY)}.ics"
     await press(page, "Cancel booking")
     await expect(cell(page, "A3, 10:00")).to_be_visible()
-    await expect(page.locator(".toast", has_text="Cancelled: A3")).to_be_visible()
+    await expect(page.locator(".toast", has_text="Cancelled: Desk A3")).to_be_visible()
 
 
 async def test_book_and_move_with_keyboard_only(cluster: ProcessCluster, open_page: OpenPage) -> None:
@@ -166,7 +166,7 @@ async def test_book_by_touch_on_phone(cluster: ProcessCluster, open_page: OpenPa
     await expect(tile(page, "A4")).to_have_attribute("data-state", "mine")
     await start_chip(page, "16:00").check()
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
-    await expect(bar(page)).to_contain_text("Booked: A4 · 16:00–19:00")
+    await expect(bar(page)).to_contain_text("Booked: Desk A4 · 16:00–19:00")
     assert len(await bookings_of(thumb)) == 2
 
 
@@ -194,7 +194,7 @@ async def test_when_two_users_book_one_seat_loser_is_offered_another_desk_at_her
     await expect(bar(loser).get_by_role("button")).to_have_text("Book")
     await assert_accessible(loser)
     await press(loser, "Book")
-    await expect(bar(loser)).to_contain_text("Booked: A1 · 10:00–11:00")
+    await expect(bar(loser)).to_contain_text("Booked: Desk A1 · 10:00–11:00")
 
 
 async def test_bookings_by_others_update_grid_without_full_rerender(
@@ -251,7 +251,7 @@ async def test_reload_during_booking_books_once(cluster: ProcessCluster, open_pa
     await bar(page).get_by_role("button", name="Book", exact=True).dblclick()
     await arrived
     await page.reload()
-    await expect(bar(page)).to_contain_text("Booked: A9 · 10:00–11:00")
+    await expect(bar(page)).to_contain_text("Booked: Desk A9 · 10:00–11:00")
     await close_ticket(page)
     await expect(cell(page, "A9, 10:00", "yours")).to_be_visible()
     assert len(await bookings_of(person)) == 1
@@ -268,17 +268,19 @@ async def test_waitlisted_user_gets_seat_after_cancellation(
     booking = await bob.book("W1", at(16), space_id="neva")
     page = await visit(open_page, node, "waiter", space="neva")
     await cell(page, "W1, 16:00", "taken").click()
-    await expect(bar(page)).to_contain_text("W1 is taken at this time. W2 is free instead.")
+    await expect(bar(page)).to_contain_text("W1 is taken at this time. Desk W2 is free instead.")
     await expect(bar(page).get_by_role("button")).to_have_text("Book")
     for number in range(2, 9):
         await bob.book(f"W{number}", at(16), space_id="neva")
     await expect(bar(page).get_by_role("button", name="17:00–18:00")).to_be_visible()
     await press(page, "Wait for this desk")
-    await expect(page.locator(".toast", has_text="You’re on the waitlist: W1 · 16:00–17:00")).to_be_visible()
+    await expect(
+        page.locator(".toast", has_text="You’re on the waitlist: Desk W1 · 16:00–17:00")
+    ).to_be_visible()
     await expect(cell(page, "W1, 16:00", "taken, you’re on the waitlist")).to_be_visible()
     await bob.call("POST", f"/api/v1/bookings/{booking['id']}/cancel")
     await expect(cell(page, "W1, 16:00", "yours")).to_be_visible()
-    await expect(page.locator(".toast", has_text="it’s yours: W1 · 16:00–17:00")).to_be_visible()
+    await expect(page.locator(".toast", has_text="it’s yours: Desk W1 · 16:00–17:00")).to_be_visible()
 
 
 async def test_full_space_offers_waitlist_for_any_desk(cluster: ProcessCluster, open_page: OpenPage) -> None:
@@ -314,7 +316,7 @@ async def test_grid_supports_moving_undoing_cancelling_and_weekly_booking(
     page = await visit(open_page, node, "owner")
     await drag(page, "A11, 11:00", "A11, 13:00")
     await press(page, "Move here")
-    await expect(bar(page)).to_contain_text("Moved: A11 · 11:00–14:00")
+    await expect(bar(page)).to_contain_text("Moved: Desk A11 · 11:00–14:00")
     await press(page, "Undo")
     await expect(cell(page, "A12, 10:00", "yours")).to_be_visible()
     await expect(cell(page, "A11, 13:00")).to_be_visible()
@@ -347,10 +349,10 @@ async def test_selecting_time_that_overlaps_own_booking_offers_to_move_that_book
     await cell(page, "A14, 11:00").click()
     await page.keyboard.press("Escape")
     await cell(page, "A14, 11:00").click()
-    await expect(bar(page)).to_contain_text("You already have A13 · 10:00–12:00")
+    await expect(bar(page)).to_contain_text("You already have Desk A13 · 10:00–12:00")
     await assert_accessible(page)
     await press(page, "Move here")
-    await expect(bar(page)).to_contain_text("Moved: A14 · 11:00–12:00")
+    await expect(bar(page)).to_contain_text("Moved: Desk A14 · 11:00–12:00")
     assert [each["seat_id"] for each in await bookings_of(person)] == ["A14"]
 
 
@@ -366,7 +368,7 @@ async def test_offline_booking_shows_notice_and_is_sent_on_reconnect(
     await press(page, "Book")
     await expect(bar(page)).to_contain_text("No network. We’ll book it as soon as you’re back online.")
     await page.context.set_offline(False)
-    await expect(bar(page)).to_contain_text("Booked: A15 · 10:00–11:00")
+    await expect(bar(page)).to_contain_text("Booked: Desk A15 · 10:00–11:00")
     assert len(await bookings_of(person)) == 1
 
 

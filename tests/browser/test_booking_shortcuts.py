@@ -107,7 +107,7 @@ async def test_full_space_offers_desks_in_other_spaces(node: Node, open_page: Op
     await expect(bar(page)).to_contain_text("No desks are free at this time")
     await bar(page).get_by_role("button", name="Annex · 08:00–09:00").click()
     await bar(page).locator(".main").click()
-    await expect(bar(page)).to_contain_text("Booked: N1 · 08:00–09:00")
+    await expect(bar(page)).to_contain_text("Booked: Desk N1 · 08:00–09:00")
 
 
 async def test_later_series_dates_are_moved_together_and_cancelled_by_date_range(

@@ -146,7 +146,7 @@ class Walk:
 
     async def check_stored(self, seat, start, end):
         await expect(bar(self.page).locator("h2")).to_have_text(
-            f"Booked: {seat} · {clock(start)}–{clock(end)}"
+            f"Booked: Desk {seat} · {clock(start)}–{clock(end)}"
         )
         (booking,) = (await good(await self.node.get("/history?status=confirmed", self.token)))["items"]
         assert (booking["space_id"], booking["seat_id"]) == (self.space_id, seat)

@@ -142,7 +142,7 @@ async def test_team_is_on_the_first_screen_live_and_sitting_near_takes_three_tap
     await assert_accessible(page)
     await phone.tap(phone.button("Sit near: bob"))
     await phone.tap(bar(page).get_by_role("button", name="Book", exact=True))
-    await expect(bar(page)).to_contain_text("Booked: S26 · 09:00–18:00")
+    await expect(bar(page)).to_contain_text("Booked: Desk S26 · 09:00–18:00")
     assert (phone.taps, await page.evaluate("scrollY")) == (3, 0)
     await close_ticket(page)
     await page.get_by_role("link", name="Your week").tap()

@@ -2,16 +2,16 @@
 // zone for display.
 
 import { translate } from "../../lib/i18n.js";
-import { fieldTexts, inZone, labelOf, spaceName } from "../../lib/spaces.js";
+import { fieldTexts, inZone, seatName, spaceName } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, spanName } from "../../lib/time.js";
 
 /**
- * Return a label such as "A3 · 10:00–12:00 (Moscow, UTC+3)". The day is included if it differs from `date`, and `short`
+ * Return a label such as "Desk A3 · 10:00–12:00 (Moscow, UTC+3)". The day is included if it differs from `date`, and `short`
  * omits the time zone.
  */
 export function placeOf(space, date, place, short = false) {
   const seat = place.seat_id
-    ? labelOf(place.space_id || space.id, place.seat_id)
+    ? seatName(place.space_id || space.id, place.seat_id)
     : translate("book.any-seat");
   const isHere = !place.space_id || place.space_id === space.id;
   const name = isHere ? seat : `${seat}, ${spaceName(place.space_id)}`;
@@ -31,6 +31,3 @@ export const featuresOf = (space, seat) =>
   ]
     .filter(Boolean)
     .join(" · ");
-
-/** Return the word "Desk" for a label that is only a code, such as "C7", and "" for a label that explains itself. */
-export const nounOf = (label) => (/\p{L}{3}/u.test(label) ? "" : `${translate("book.seat")} `);

@@ -4,7 +4,7 @@
 // back into the choice, and `substitutions` names each difference.
 
 import { translate } from "../../lib/i18n.js";
-import { labelOf } from "../../lib/spaces.js";
+import { seatName } from "../../lib/spaces.js";
 import { clock, dayName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { covers } from "./day.js";
@@ -140,9 +140,11 @@ export class Selection {
     if (!wantedId || wantedId === offered?.id) return "";
     const reason =
       wantedId === this.lostId
-        ? translate("book.taken", { seat: labelOf(day.space.id, wantedId) })
+        ? translate("book.taken", { seat: seatName(day.space.id, wantedId) })
         : unavailableText(day, wantedId, this.hours);
-    return offered ? translate("book.other-desk", { reason, seat: offered.label }) : reason;
+    return offered
+      ? translate("book.other-desk", { reason, seat: seatName(day.space.id, offered.id) })
+      : reason;
   }
 
   /** Clear the selected desk and hide the action bar. The user's choice stays. */

@@ -2,7 +2,7 @@
 
 import { dayInWords } from "../../lib/date_picker.js";
 import { translate } from "../../lib/i18n.js";
-import { inZone, labelOf, spaceName, spaceOf } from "../../lib/spaces.js";
+import { inZone, seatName, spaceName, spaceOf } from "../../lib/spaces.js";
 import { dateOf, durationName, foreignZone, localText, spanName, timeName } from "../../lib/time.js";
 import { refusalText } from "../../lib/ui.js";
 import { hoursOn, specialDay } from "./day.js";
@@ -23,15 +23,16 @@ export const reasonOf = (refusal) =>
 /** Return why these cells of a day cannot be booked, or "". `isOwn` means that the user's own limits apply. */
 export function obstacleText(day, { row, first, last }, isOwn = true) {
   if (day.has(row, first, last, "mine")) return translate("book.overlaps-own");
-  if (!day.isVacant(row, first, last)) return translate("book.is-taken", { seat: day.rows[row].seat.label });
+  if (!day.isVacant(row, first, last))
+    return translate("book.is-taken", { seat: seatName(day.space.id, day.rows[row].seat.id) });
   const refusal = isOwn && day.refusal(first, last, row);
   return refusal ? reasonOf(refusal) : "";
 }
 
-/** Return all that a booking is: "A3 · Tuesday, 24 November · 10:00–12:00 · Riverside". */
+/** Return all that a booking is: "Desk A3 · Tuesday, 24 November · 10:00–12:00 · Riverside". */
 export function summaryOf(place) {
   const space = spaceOf(place.space_id);
-  const seat = place.seat_id && labelOf(space.id, place.seat_id);
+  const seat = place.seat_id && seatName(space.id, place.seat_id);
   const hours = spanName(place.starts_at, place.ends_at, space.timezone);
   return [seat, whenOf(space, place, true), hours, space.name].filter(Boolean).join(" · ");
 }
@@ -42,7 +43,7 @@ export const elsewhereText = (booking) => translate("book.elsewhere", { space: s
 /** Say why a seat cannot be had during these slots. The seat may be missing from the day. */
 export function unavailableText(day, seatId, { first, last }) {
   const row = day.rowOf.get(seatId);
-  const seat = labelOf(day.space.id, seatId);
+  const seat = seatName(day.space.id, seatId);
   const state = row === undefined ? "closed" : day.over(row, first, last);
   if (state === "closed") return translate("book.is-closed", { seat });
   if (state === "reserved") {

@@ -3,10 +3,10 @@
 import { el, icon, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
-import { spaceOf } from "../../lib/spaces.js";
+import { bookedSeat, spaceOf } from "../../lib/spaces.js";
 import { foreignZone, hoursName, timeName } from "../../lib/time.js";
 import { mayCancel, mayMoveBack, termsOf } from "../mine/terms.js";
-import { featuresOf, nounOf } from "./labels.js";
+import { featuresOf } from "./labels.js";
 import { actionsOf, cancel, forOther, moveBack } from "./own_booking.js";
 import { Plan } from "./plan.js";
 
@@ -58,13 +58,13 @@ function headingOf(booking, moved) {
   const isRequest = booking.status === "requested";
   let key = moved ? "book.moved" : "book.done";
   if (isRequest) key = "book.asked";
-  const what = `${booking.seat_label} · ${hoursName(booking.starts_at, booking.ends_at)}`;
+  const what = `${bookedSeat(booking)} · ${hoursName(booking.starts_at, booking.ends_at)}`;
   return el(
     "h2",
     { tabindex: "-1" },
     el("span", { class: isRequest ? "book-mark waits" : "book-mark" }, icon(isRequest ? "clock" : "check")),
     el("small", { text: translate(key, { what: "" }) }),
-    el("b", { data: { noun: nounOf(booking.seat_label) } }, withTimes(what)),
+    el("b", {}, withTimes(what)),
   );
 }
 

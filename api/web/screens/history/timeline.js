@@ -10,7 +10,7 @@ import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { nameOf, seesCluster, user } from "../../lib/session.js";
-import { labelOf } from "../../lib/spaces.js";
+import { seatName } from "../../lib/spaces.js";
 import { dayName, hoursName, momentName } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 
@@ -38,7 +38,7 @@ function line(step, before, names) {
   const kind = step.kind === "confirmed" && before ? "approved" : step.kind;
   const placed = ["requested", "confirmed", "promoted", "moved", "ended", "change-declined"].includes(kind);
   const place = ({ seat_id: seat, space_id: space, starts_at: from, ends_at: to }) =>
-    `${labelOf(space, seat)}, ${dayName(from)}, ${hoursName(from, to)}`;
+    `${seatName(space, seat)}, ${dayName(from)}, ${hoursName(from, to)}`;
   const where = !placed
     ? ""
     : step.kind === "moved" && before

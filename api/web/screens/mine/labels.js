@@ -2,7 +2,7 @@
 
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { inZone, labelOf, spaceOf } from "../../lib/spaces.js";
+import { bookedSeat, inZone, seatName, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, daysAfter, hoursName, inWords, spanName, today } from "../../lib/time.js";
 
 const YEARLESS_DAYS = 180; // A heading this near to today is clear without its year.
@@ -33,13 +33,14 @@ export function slotsOf({ space_id: id, starts_at: from, ends_at: to }) {
   return spaceOf(id) && Number.isInteger(slots) ? slots : 0;
 }
 
-/** Name a booking that the user has just acted on, briefly enough for a toast: "A3, Dec 1, 10:00–12:00". */
-export function briefName({ seat_label: seat, starts_at: from, ends_at: to }) {
-  return `${seat}, ${inWords(from, { day: "numeric", month: "short" })}, ${hoursName(from, to)}`;
+/** Name a booking that the user has just acted on, briefly enough for a toast: "Desk A3, Dec 1, 10:00–12:00". */
+export function briefName(booking) {
+  const { starts_at: from, ends_at: to } = booking;
+  return `${bookedSeat(booking)}, ${inWords(from, { day: "numeric", month: "short" })}, ${hoursName(from, to)}`;
 }
 
 /**
- * Format a seat and time range, such as "A3, Dec 1, 2026, 10:00–12:00 (Moscow, UTC+3)". Accepts any object with
+ * Format a seat and time range, such as "Desk A3, Dec 1, 2026, 10:00–12:00 (Moscow, UTC+3)". Accepts any object with
  * space_id, seat_id, starts_at and ends_at: a booking, a suggested alternative or an event's data.
  */
 export function placeName(
@@ -48,5 +49,5 @@ export function placeName(
 ) {
   const zone = spaceOf(spaceId)?.timezone || "UTC";
   const [begin, end] = [from, to].map((each) => inZone(each, zone));
-  return `${seatId ? labelOf(spaceId, seatId) : label}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
+  return `${seatId ? seatName(spaceId, seatId) : label}, ${dayName(begin, dayStyle)}, ${spanName(begin, end, zone)}`;
 }

@@ -11,7 +11,7 @@ import { arrange, el, fill, find, setOptions, withTimes } from "../../lib/dom.js
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { api, bookingPath, seriesPath } from "../../lib/requests.js";
-import { spaceOf } from "../../lib/spaces.js";
+import { seatName, spaceOf } from "../../lib/spaces.js";
 import { clock, DAY_MS, dateOf, daysAfter, overlaps } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
@@ -28,7 +28,7 @@ import { costLine, isWithin, unpayableSeats } from "../passes/cost.js";
 import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopeField } from "../rooms/scope.js";
 import { undoOf } from "./actions.js";
-import { placeName, slotsOf } from "./labels.js";
+import { briefName, placeName, slotsOf } from "./labels.js";
 import { sendSeries } from "./series.js";
 import { mayMove, mayMoveBack, policyAt } from "./terms.js";
 
@@ -213,7 +213,10 @@ function otherSeatText(form) {
   if (refusal) return reasonOf(refusal);
   if (form.unpayable.has(seatId)) return reasonOf({ code: "no-pass", contact: space.contact });
   if (!seat) return translate("time.noneFree");
-  return translate("book.other-desk", { reason: unavailableText(day, seatId, hours), seat: seat.label });
+  return translate("book.other-desk", {
+    reason: unavailableText(day, seatId, hours),
+    seat: seatName(space.id, seat.id),
+  });
 }
 
 function drawSummary(form) {
@@ -254,7 +257,7 @@ async function move(form) {
           await moveSeries(form, body, "rest");
         },
       });
-    toast(translate("mine.moved", { what: placeName(body) }), { actions });
+    toast(translate("mine.moved", { what: briefName(body) }), { actions });
     done();
     return true;
   } catch (problem) {

@@ -4,6 +4,7 @@ import { linkButton } from "../../lib/components.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { hash } from "../../lib/route.js";
+import { bookedSeat } from "../../lib/spaces.js";
 import { hoursName, timeName, today } from "../../lib/time.js";
 import { bookingActions } from "../mine/booking_actions.js";
 import { checkedInHere, isCheckInOpen } from "../mine/data.js";
@@ -42,7 +43,7 @@ const bookingCard = (week, booking) =>
 
 const fixedCard = (week, fixed) =>
   card(week, fixed, {
-    title: fixed.seat_label,
+    title: bookedSeat(fixed),
     hint: translate("assignments.yours"),
     actions: linkButton(translate("assignments.giveAway"), hash("mine")),
   });
