@@ -10,6 +10,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, log_out, row_action
+from tests.browser.test_desk_hours import sell_hours
 from tests.browser.test_responsive_layout import at_home
 from tests.browser.test_strict_space import set_policy
 
@@ -87,10 +88,26 @@ async def test_choice_survives_a_look_at_another_screen(node, open_page):
 
 async def test_visitor_reads_that_she_needs_a_pass_before_she_registers(node, open_page):
     await set_policy(node, passes_required=True)
+    await good(await node.patch(HQ, {"contact": "555 0100"}, await node.admin()))
     page = await at_home(node, open_page, "hq", MONDAY, device="phone")
     await expect(bar(page)).to_contain_text("You need a pass")
     await bar(page).get_by_role("button", name="Continue").tap()
-    await expect(page.get_by_role("dialog")).to_contain_text("You need a pass")
+    for text in ("You need a pass", "Front desk: 555 0100"):
+        await expect(page.get_by_role("dialog", name="Create an account")).to_contain_text(text)
+
+
+async def test_ticket_shows_her_hours_left_and_asks_before_a_refund_is_lost(node, open_page):
+    await sell_hours(node, plan=40)
+    node.replica.set_clock("2026-12-21T23:58:00+03:00")
+    page = await own_screen(node, open_page, "book?date=2026-12-23&hours=14:00-16:00", device="phone")
+    await bar(page).locator(".main").tap()
+    await expect(page.locator(".ticketed .passes-left", has_text="38 h")).to_be_visible()
+    node.replica.advance(5 * 60)
+    await bar(page).get_by_role("button", name="Cancel booking").tap()
+    await expect(page.get_by_role("dialog")).to_contain_text("You lose 2 h of desk time")
+    await page.get_by_role("button", name="Keep the booking").tap()
+    await page.locator("[data-view=mine]").tap()
+    await expect(page.locator("[data-booking]")).to_contain_text("14:00–16:00")
 
 
 async def test_night_of_an_always_open_space_is_folded_and_no_start_is_cut(node, open_page):

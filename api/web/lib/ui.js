@@ -90,8 +90,8 @@ export function problemText(problem) {
   return problem instanceof Problem ? refusalText(problem.code, problem.body) : translate("problem.page");
 }
 
-/** Return the sentence that says how to reach a space's front desk, with a leading space, or "" if it has no contact. */
-export const contactText = (space) => (space?.contact ? ` ${translate("ui.contact", space)}` : "");
+/** Return the sentence that says how to reach a space's front desk, on a new line, or "" if it has no contact. */
+export const contactText = (space) => (space?.contact ? `\n${translate("ui.contact", space)}` : "");
 
 /**
  * Return a localized message for a problem code and its details, such as those of one refused booking in a series.

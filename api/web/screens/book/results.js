@@ -7,6 +7,7 @@ import { go } from "../../lib/route.js";
 import { hoursName } from "../../lib/time.js";
 import { busy, button, problemText, refusalText, toast } from "../../lib/ui.js";
 import { undoSeries } from "../mine/actions.js";
+import { confirmExpired } from "../passes/refund.js";
 import { Choice } from "./choice.js";
 import { showTicket } from "./ticket.js";
 
@@ -17,7 +18,7 @@ export function showResponse(screen, answer, moved, isHere) {
   screen.finish();
   if (answer.items) {
     for (const { booking } of answer.items) if (booking) feed.add(booking);
-    showSeries(screen.bar, answer.items, () => cancelSeries(screen, answer.id));
+    showSeries(screen.bar, answer.items, () => cancelSeries(screen, answer));
     return;
   }
   if (moved) feed.put(moved, "free");
@@ -72,7 +73,8 @@ function violationText(item) {
   return known ? refusalText(item.code, item) : translate("book.state.taken");
 }
 
-async function cancelSeries({ feed, selection }, id) {
+async function cancelSeries({ feed, selection }, { id, items }) {
+  if (!(await confirmExpired(items.flatMap((item) => item.booking ?? [])))) return;
   for (const booking of await undoSeries(id)) feed.remove(booking);
   selection.dismiss();
 }

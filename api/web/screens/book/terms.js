@@ -8,6 +8,7 @@ import { isApproved } from "../../lib/policies.js";
 import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { clock, dateOf, later, timeName } from "../../lib/time.js";
+import { contactText } from "../../lib/ui.js";
 import { confirmFinal, deadlineText, policyAt } from "../mine/terms.js";
 import { hoursOn, opensThrough } from "./day.js";
 import { placeOf } from "./labels.js";
@@ -35,13 +36,13 @@ function sitNowText(place) {
     : translate("book.sit-now-hint");
 }
 
-/** Return whether a visitor would need a pass for this seat, or for any desk. A new account has none. */
-export function visitorNeedsPass({ space_id: spaceId, seat_id: seatId }) {
+/** Tell a visitor that this seat, or any desk, needs a pass, which a new account lacks. Otherwise return "". */
+export function passNeededText({ space_id: spaceId, seat_id: seatId }) {
   const { policy, seats, zone_rules: zoneRules } = spaceOf(spaceId);
   const zone = seats.find(({ id }) => id === seatId)?.zone;
   const isPaid =
     policy.passes_required || zoneRules.some((rule) => rule.passes_required && rule.zone === zone);
-  return !user() && isPaid;
+  return !user() && isPaid ? translate("book.pass-needed") + contactText(spaceOf(spaceId)) : "";
 }
 
 /** Return the terms of a booking of this seat and time, one on each line, or "" if there are none. */

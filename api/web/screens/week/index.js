@@ -19,6 +19,7 @@ import { placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
+import { confirmRefund } from "../passes/refund.js";
 import { closuresBetween, costText, dayRow, isBeyondHorizon, listedDays } from "./days.js";
 import { everyWeek } from "./every_week.js";
 import { question } from "./question.js";
@@ -277,8 +278,9 @@ export class Week {
     });
   }
 
-  undo(booking) {
-    return this.change(async () => {
+  async undo(booking) {
+    if ((await confirmRefund(booking)) === null) return;
+    await this.change(async () => {
       await api.post(bookingPath(booking.id, "cancel"), {});
       this.status.textContent = translate("mine.cancelled", { what: placeName(booking) });
     });
