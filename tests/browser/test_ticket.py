@@ -192,3 +192,18 @@ async def test_deputy_who_loses_the_race_gets_another_desk_for_the_same_person(n
     await bar(page).locator(".main").tap()
     await expect(bar(page)).to_contain_text("Booked: Desk A2 · 14:00–16:00")
     await expect(page.locator(".ticket-fact").first).to_contain_text("For bob")
+
+
+async def test_ticket_follows_a_move_to_another_day_and_its_toast_covers_no_heading(node, open_page):
+    await draw_plan(node)
+    await node.register("alice")
+    page = await own_screen(node, open_page, f"book?date={MONDAY}&hours=14:00-16:00", device="phone")
+    await bar(page).locator(".main").tap()
+    await row_action(bar(page), "move")
+    await page.locator("dialog .date-strip [value='2026-11-27']").tap()
+    await page.locator("dialog footer .main").tap()
+    ticket = page.locator(".ticketed .book-bar")
+    await expect(ticket).to_contain_text("Friday 27 November")
+    await expect(ticket.locator(".book-desk.chosen")).to_be_visible()
+    toast = await page.locator(".toast").bounding_box()
+    assert toast["y"] > (await ticket.locator(".ticket-plan").bounding_box())["y"]

@@ -3,7 +3,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { rowButton } from "../../lib/components.js";
-import { arrange, el, fill } from "../../lib/dom.js";
+import { arrange, el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
@@ -167,7 +167,11 @@ export class Company {
         "span",
         {},
         el("b", { text: name }),
-        el("small", { class: "quiet", text: `${seat} · ${hoursName(person.starts_at, person.ends_at)}` }),
+        el(
+          "small",
+          { class: "quiet" },
+          withTimes(`${seat} · ${hoursName(person.starts_at, person.ends_at)}`),
+        ),
       ),
       rowButton(
         translate(person.followed ? "book.unfollow" : "book.follow"),

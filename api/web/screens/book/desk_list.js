@@ -1,7 +1,7 @@
 // The desks as a list of buttons that show their state at the selected hours. The list is the phone view and the
 // accessible alternative to the floor plan.
 
-import { arrange, clear, el } from "../../lib/dom.js";
+import { arrange, clear, el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { hoursName } from "../../lib/time.js";
 import { featuresOf } from "./labels.js";
@@ -91,7 +91,7 @@ export class DeskList {
       built.look = look;
       built.tile.dataset.state = state;
       built.tile.setAttribute("aria-pressed", isChosen);
-      built.tile.children[1].textContent = text;
+      fill(built.tile.children[1], withTimes(text));
     }
     return built.tile;
   }

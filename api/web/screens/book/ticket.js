@@ -3,14 +3,14 @@
 import { el, icon, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
-import { bookedSeat, spaceOf } from "../../lib/spaces.js";
-import { foreignZone, hoursName, timeName } from "../../lib/time.js";
+import { api, bookingPath } from "../../lib/requests.js";
+import { bookedSeat, isLive, spaceOf } from "../../lib/spaces.js";
+import { dateOf, foreignZone, hoursName, timeName } from "../../lib/time.js";
+import { busy } from "../../lib/ui.js";
 import { mayCancel, mayMoveBack, termsOf } from "../mine/terms.js";
 import { featuresOf } from "./labels.js";
 import { actionsOf, cancel, forOther, moveBack } from "./own_booking.js";
 import { Plan } from "./plan.js";
-
-const DOUBLE_TAP_MS = 600; // The second tap of a double tap on Book must not hit Cancel.
 
 const logIndexOf = ({ revision }) => Number(revision.split(".")[0]);
 
@@ -38,20 +38,28 @@ export function showTicket(screen, booking, { moved = /** @type {any} */ (null),
       bar.button("book.finish", () => selection.startOver(), "main"),
     ),
   );
-  bar.refresh = () => followBooking(screen, booking);
+  bar.refresh = () => busy(null, () => followBooking(screen, booking));
   bar.showMessage([heading.textContent, bar.when(booking), space.name, next].filter(Boolean).join(". "));
-  bar.holdTaps(DOUBLE_TAP_MS);
   bar.read();
   scrollTo(0, 0);
 }
 
 /** Redraw or close the ticket if its booking has changed elsewhere, for example by an approval. */
-function followBooking(screen, shown) {
-  const { day, feed, selection } = screen;
+async function followBooking(screen, shown) {
+  const { bar, day, feed, selection } = screen;
   if (forOther(screen, shown) || day.index <= logIndexOf(shown)) return;
-  const current = feed.bookings.get(shown.id);
-  if (!current) selection.startOver();
-  else if (current.revision !== shown.revision) showTicket(screen, current);
+  const { refresh } = bar;
+  const current = feed.bookings.get(shown.id) ?? (await api.get(bookingPath(shown.id)));
+  const isClosed = screen.gone || bar.refresh !== refresh;
+  if (isClosed) return;
+  if (!isLive(current)) selection.startOver();
+  else if (current.revision !== shown.revision) {
+    if (!day.cells(current)) await screen.visit(dateOf(current.starts_at));
+    if (screen.gone) return;
+    selection.dismiss();
+    screen.finish();
+    showTicket(screen, current);
+  }
 }
 
 function headingOf(booking, moved) {
