@@ -30,6 +30,20 @@ class SeatOrders:
     def __init__(self) -> None:
         self._orders: dict[tuple[str, str], tuple[str, dict[str, RankedSeat]]] = {}
         self._neighbours: dict[tuple[str, str], tuple[str, list[str]]] = {}
+        self._ordinary: dict[str, tuple[str, list[str]]] = {}
+
+    def ordinary_desks(self, state: State, space: Space) -> list[str]:
+        """Return the ids of the desks of the most common size, best first. That leaves out rooms and booths."""
+        cached = self._ordinary.get(space.id)
+        if cached is None or cached[0] != space.revision:
+            by_size: dict[tuple[int, int], list[str]] = {}
+            for seat_id in self.of(state, space, ""):
+                if not state.spaces.is_room(space.id, seat_id):
+                    details = state.spaces.details_of(space.id, seat_id)
+                    size = (details.width, details.height) if details else (0, 0)
+                    by_size.setdefault(size, []).append(seat_id)
+            cached = self._ordinary[space.id] = space.revision, max(by_size.values(), key=len, default=[])
+        return cached[1]
 
     def neighbours(self, state: State, space: Space, seat_id: str) -> list[str]:
         """Return the ids of the seats nearest to a seat, nearest first. These lists are short, so that every desk's fits in the cache."""

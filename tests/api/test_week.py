@@ -99,6 +99,15 @@ async def test_newcomers_in_a_large_space_are_offered_different_plain_desks(offi
     assert not {offer["seat_id"] for offer in offers} & {seat["id"] for seat in seats[:80]}
 
 
+async def test_newcomers_in_a_small_office_are_spread_and_none_gets_the_booth(office: Office) -> None:
+    desks = [{"id": f"S{number}", "label": f"S{number}"} for number in range(16)]
+    await change_seats(office, add=desks, change=[{"id": "A1", "x": 0, "y": 0, "width": 180, "height": 180}])
+    offers = [(await day_of(office, 2, token=await office.node.user(f"new{n}")))["offer"] for n in range(12)]
+    seat_ids = {offer["seat_id"] for offer in offers}
+    assert len(seat_ids) > 2
+    assert "A1" not in seat_ids
+
+
 async def test_substitute_desk_and_a_long_meeting_series_do_not_change_the_habit(office: Office) -> None:
     await change_seats(office, add=[ROOM])
     await office.book(2, 10, "B1")

@@ -32,9 +32,9 @@ from deskraft.statemachine.state import State
 from deskraft.wire.spaces import SlotRefusalView
 from deskraft.wire.week import DeskOfferView, WantedTimeView, WeekDayView
 
-# In a larger space, the search for any free desk starts at a place in the better half that depends on the member. Otherwise a
-# crowd of newcomers would all be offered one desk.
-FEW_SEATS = 50
+# With more desks than these, the search for any free desk starts at a place in the better half that depends on the member.
+# Otherwise newcomers would all be offered one desk.
+FEW_DESKS = 4
 # A space that opens before this hour is open at night. It offers WORKING_DAY by default, instead of its whole day.
 MORNING_HOUR = 6
 WORKING_DAY = Hours(9 * 60, 18 * 60)
@@ -187,6 +187,10 @@ class Offers:
         yield from ((seat_id, "favourite") for seat_id in favourites)
         if anchor := usual_id or next(iter(favourites), ""):
             yield from ((seat_id, "nearest") for seat_id in self.orders.neighbours(state, space, anchor))
-        order = list(self.orders.of(state, space, ""))
-        first = crc32(self.purpose.user_id.encode()) % (len(order) // 2) if len(order) > FEW_SEATS else 0
-        yield from ((seat_id, "free") for seat_id in order[first:] + order[:first])
+        desks = self.orders.ordinary_desks(state, space)
+        first = crc32(self.purpose.user_id.encode()) % (len(desks) // 2) if len(desks) > FEW_DESKS else 0
+        yield from ((seat_id, "free") for seat_id in desks[first:] + desks[:first])
+        ordinary = set(desks)
+        yield from (
+            (seat_id, "free") for seat_id in self.orders.of(state, space, "") if seat_id not in ordinary
+        )

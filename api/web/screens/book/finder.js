@@ -16,7 +16,7 @@ export class Finder {
 
   /**
    * Return the row of the best desk that is free for the selected hours, or undefined. The desks `wantedIds` come first,
-   * then the user's favourites, her usual desk, her recent desks, and the neighbour that her week offers.
+   * then the user's favourites, her usual desk, her recent desks, and the desk that her week offers.
    * @param {string[]} wantedIds
    */
   bestRow(wantedIds = []) {
@@ -36,7 +36,7 @@ export class Finder {
       ...desksHere(preferences?.favourites ?? []),
       week?.data?.usual_seat_id,
       ...desksHere([...feed.bookings.values()]),
-      offer?.reason === "nearest" ? offer.seat_id : "",
+      offer?.seat_id,
     ];
     const seats = (allowed.length ? allowed : vacant).map((row) => day.rows[row].seat);
     return day.rowOf.get(bestDesk(day.space, seats, ids)?.id);
