@@ -412,3 +412,19 @@ async def test_broken_fixed_desk_is_replaced_in_one_tap(office: Office, open_pag
 async def test_old_link_to_a_desks_week_opens_that_day(office: Office, open_page: OpenPage) -> None:
     page = await own_screen(office.node, open_page, f"week?space=hq&seat=A2&date={TUESDAY}", device="phone")
     await expect(stage(page)).to_have_attribute("data-day", f"hq {TUESDAY}")
+
+
+@pytest.mark.parametrize(
+    ("opens", "closes", "offered"), [("10:00", "24:00", "10:00–19:00"), ("09:00", "17:00", "09:00–17:00")]
+)
+async def test_second_office_names_the_hours_that_it_replaces(office, open_page, opens, closes, offered):
+    annex = {"id": "annex", "name": "Annex", "timezone": "Europe/Moscow", "seats": [{"id": "N1"}]}
+    hours = {"opens": opens, "closes": closes, "slot_minutes": 60}
+    await office.post("/api/v1/admin/spaces", annex | hours, status=201)
+    page = await own_screen(office.node, open_page, f"book?space=annex&date={TUESDAY}")
+    for part in (Phone(page).day(TUESDAY), bar(page)):
+        await expect(part).to_contain_text(offered)
+        await expect(part).to_contain_text("Instead of your usual 09:00–18:00")
+    await page.evaluate("location.hash += '&hours=09:00-18:00'")
+    await expect(bar(page)).to_contain_text("The hours have changed: 09:00–18:00")
+    await expect(bar(page)).to_contain_text(offered)

@@ -103,7 +103,8 @@ export class Choice {
       (slot, at) => at >= ahead && dateOf(slot.starts_at) === date && minutesLate(slot) > -space.slot_minutes,
     );
     if (first < 0) return null;
-    const minutesLeft = this.minutes - Math.max(0, minutesLate(slots[first]));
+    // Time that has passed is lost, but a space that opens later keeps her length.
+    const minutesLeft = this.minutes - (first > 0 ? Math.max(0, minutesLate(slots[first])) : 0);
     return minutesLeft > 0 ? day.hoursFrom(first, minutesLeft) : null;
   }
 

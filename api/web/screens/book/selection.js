@@ -127,10 +127,12 @@ export class Selection {
 
   /** Return a sentence for each part of the selection that is not what the user chose or saw last. */
   substitutions() {
-    const { choice, day } = this.screen;
+    const { choice, day, week } = this.screen;
+    const isByHabit = !choice.start && week?.isWanted && week.data;
+    const hoursText = isByHabit ? week.otherHoursText(this.time) : choice.otherHoursText(day, this.hours);
     const isDayOver = choice.date && choice.date < day.date;
     const dayText = isDayOver && translate("book.other-day", { day: dayName(choice.date, "weekday") });
-    return [dayText, choice.otherHoursText(day, this.hours), this.otherDeskText()].filter(Boolean);
+    return [dayText, hoursText, this.otherDeskText()].filter(Boolean);
   }
 
   otherDeskText() {

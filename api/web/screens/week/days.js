@@ -186,7 +186,7 @@ function offerParts(week, day) {
   return {
     time,
     remark: joined([taken, approval]),
-    notes: [note([deadline])],
+    notes: [note([week.otherHoursText(time), deadline])],
     buttons: dayButton(day, text, () => week.book(day), {
       cost: costText(offer),
       terms: [approval, deadline],

@@ -13,9 +13,18 @@ import { hash } from "../../lib/route.js";
 import { keepingFocus } from "../../lib/row_actions.js";
 import { user } from "../../lib/session.js";
 import { spaceName, spaceOf, spaces, spread } from "../../lib/spaces.js";
-import { dateOf, daysAfter, foreignZone, inWords, localText, today } from "../../lib/time.js";
+import {
+  clock,
+  dateOf,
+  daysAfter,
+  foreignZone,
+  inWords,
+  localText,
+  timeName,
+  today,
+} from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
-import { placesOf } from "../book/day.js";
+import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
@@ -96,6 +105,17 @@ export class Week {
 
   get space() {
     return spaceOf(this.data.space_id);
+  }
+
+  /** Say which usual hours `time` replaces because the space opens later or closes earlier, or return "". */
+  otherHoursText(time) {
+    const { starts, ends, has_booked: hasBooked } = this.data;
+    const hours = hoursOn(this.space, dateOf(time.starts_at));
+    if (!hours || !hasBooked || starts === "00:00") return "";
+    const opensLater = starts < hours.opens && clock(time.starts_at) === hours.opens;
+    const closesEarlier = ends > hours.closes && clock(time.ends_at) === hours.closes;
+    const usual = `${timeName(starts)}–${timeName(ends)}`;
+    return opensLater || closesEarlier ? translate("week.insteadOf", { hours: usual }) : "";
   }
 
   async read(signal) {
@@ -214,7 +234,7 @@ export class Week {
       previous = day.date;
       const key = JSON.stringify({
         day,
-        owner: [this.spaceId, this.whom, this.data.usual_seat_id],
+        owner: [this.spaceId, this.whom, this.data.usual_seat_id, this.data.starts, this.data.ends],
         isFresh: day.bookings.some(({ id }) => this.fresh.has(id)),
         cancellable: [...day.bookings, day.offer ?? {}].map(mayCancel),
         minute: day === days[0] && currentMinute(),
