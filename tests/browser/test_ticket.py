@@ -98,11 +98,11 @@ async def test_visitor_reads_that_she_needs_a_pass_before_she_registers(node, op
 
 async def test_ticket_shows_her_hours_left_and_asks_before_a_refund_is_lost(node, open_page):
     await sell_hours(node, plan=40)
-    node.replica.set_clock("2026-12-21T23:58:00+03:00")
+    node.replica.set_clock("2026-12-21T21:00:00+03:00")
     page = await own_screen(node, open_page, "book?date=2026-12-23&hours=14:00-16:00", device="phone")
     await bar(page).locator(".main").tap()
     await expect(page.locator(".ticketed .passes-left", has_text="38 h")).to_be_visible()
-    node.replica.advance(5 * 60)
+    node.replica.set_clock("2026-12-22T09:00:00+03:00")
     await bar(page).get_by_role("button", name="Cancel booking").tap()
     await expect(page.get_by_role("dialog")).to_contain_text("You lose 2 h of desk time")
     await page.get_by_role("button", name="Keep the booking").tap()

@@ -35,8 +35,9 @@ export async function leavingRefund(booking) {
  */
 export async function confirmRefund(booking) {
   const preview = await previewOf(booking);
+  if (!preview) return (await confirmExpired([booking])) ? "" : null;
   // No refund applies. If cancelling is too late, the cancel request reports that.
-  if (!preview || preview.if_cancelled === null) return "";
+  if (preview.if_cancelled === null) return "";
   const text = refundText(preview.if_cancelled, preview);
   if (preview.if_cancelled >= preview.paid) return text;
   const options = {
