@@ -11,7 +11,7 @@ from tests.api.conftest import PASSWORD, Node
 from tests.api.test_front_desk import a_clerk
 from tests.api.test_rooms import Office
 from tests.browser.assertions import expect
-from tests.browser.booking import bar
+from tests.browser.booking import bar, close_ticket
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in, row_action
@@ -87,9 +87,11 @@ async def test_seat_qr_link_with_time_parameter_preselects_slots(node: Node, ope
     page = await own_screen(node, open_page, f"door?space=hq&seat=A1&date={MONDAY}&time=14:00&slots=2")
     await expect(bar(page)).to_contain_text("14:00–16:00")
     await bar(page).locator("button.main").click()
+    await close_ticket(page)
     await expect(page.locator("[data-state=mine]").first).to_be_visible()
     await page.evaluate(f"location.hash = '#/door?space=hq&seat=A2&date={MONDAY}&time=14:00'")
-    await expect(page.locator("#toasts")).to_contain_text("No longer free: Desk A2, 14:00")
+    await expect(bar(page)).to_contain_text("Desk A2 is taken at this time")
+    await expect(bar(page).locator("h2")).to_contain_text("14:00–15:00")
     await expect(page.get_by_role("grid")).to_have_attribute("data-day", f"hq {MONDAY}")
     await page.evaluate("location.hash = '#/door?space=hq&seat=none'")
     await expect(page.locator("#main")).to_contain_text("no longer exists")
