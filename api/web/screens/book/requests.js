@@ -48,7 +48,7 @@ export function choose(place, { repeat = "", moving = null, whom = "", exception
     });
 }
 
-/** Return the unanswered request saved before a reload or language change, as {place, sent, moving, repeat, whom}, or null. */
+/** Return the unanswered request saved before a reload or language change, as {place, sent, moving}, or null. */
 export function chosen() {
   const waiting = choice.waiting();
   if (!waiting) return null;
@@ -57,8 +57,6 @@ export function chosen() {
     place: waiting.body,
     sent: waiting.sent,
     moving: moving && decodeURIComponent(moving),
-    repeat: waiting.body.rrule || "",
-    whom: waiting.body.user_id || "",
   };
 }
 
