@@ -55,7 +55,7 @@ async def go(page: Page, route: str) -> None:
     await expect(view.locator("h1").first).to_be_visible()
     if route.partition("?")[0] == "book":
         await expect(
-            view.locator(":is([role=gridcell], .book-tile, .week-day):visible").first
+            view.locator(":is([role=gridcell], .book-tile, .book-desk, .week-day):visible").first
         ).to_be_visible()
     await expect(view.locator("[aria-busy=true]")).to_have_count(0)
 

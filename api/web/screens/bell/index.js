@@ -4,7 +4,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { menu } from "../../lib/dialog.js";
-import { byId, el, fill, icon } from "../../lib/dom.js";
+import { byId, el, fill, icon, withTimes } from "../../lib/dom.js";
 import { followOwn, onReopened, onReset } from "../../lib/event_stream.js";
 import { knows, translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
@@ -74,7 +74,7 @@ function draw() {
       el(
         "li",
         {},
-        el(linkOf(item) ? "a" : "span", { href: linkOf(item), text: textOf(item) }),
+        el(linkOf(item) ? "a" : "span", { href: linkOf(item) }, withTimes(textOf(item))),
         el("small", { class: "quiet", text: localMoment(item.time) }),
       ),
     ),

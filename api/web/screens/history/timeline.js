@@ -6,7 +6,7 @@
 
 import { origins, Problem } from "../../lib/api.js";
 import { chip, loadInto, placeholder } from "../../lib/components.js";
-import { el, fill } from "../../lib/dom.js";
+import { el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { nameOf, seesCluster, user } from "../../lib/session.js";
@@ -49,7 +49,7 @@ function line(step, before, names) {
     {},
     el("strong", { text: translate(`history.did.${kind}`) }),
     el("span", { class: "quiet", text: `${momentName(step.at)} · ${author(step, names)}` }),
-    where && el("span", { text: where }),
+    where && el("span", {}, withTimes(where)),
     step.reason && el("span", { text: translate("history.because", { reason: step.reason }) }),
   );
 }

@@ -2,7 +2,7 @@
 
 import { ValidationError } from "../../lib/components.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { choice, el } from "../../lib/dom.js";
+import { choice, el, withTimes } from "../../lib/dom.js";
 import { MAX_SERIES_BOOKINGS } from "../../lib/facts.js";
 import { translate } from "../../lib/i18n.js";
 import { dateInput } from "../../lib/pickers.js";
@@ -43,7 +43,7 @@ function dateRow(item, before, spaceId) {
     "li",
     { data: { date: item.date, state: isFree ? "free" : "taken" } },
     el("strong", { text: `${isFree ? "✓" : "×"} ${day}` }),
-    el("span", { text: name(item) }),
+    el("span", {}, withTimes(name(item))),
     !isFree &&
       el("small", { text: select ? reason : `${before?.code === item.code ? "" : reason} ${without}.` }),
     select,

@@ -54,7 +54,7 @@ export function dayRow(week, day) {
   const about = el(
     "div",
     { class: "week-about" },
-    hours && el("time", { datetime: time.starts_at, text: hours }),
+    hours && el("time", { datetime: time.starts_at }, withTimes(hours)),
     note([remark]),
     !isElsewhere && faces(day.team),
   );

@@ -5,7 +5,7 @@ import { clusterNow } from "../../lib/clock.js";
 import { errorMessage } from "../../lib/components.js";
 import { weekdayOf } from "../../lib/date_picker.js";
 import { confirmDialog } from "../../lib/dialog.js";
-import { el } from "../../lib/dom.js";
+import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { policyOf } from "../../lib/policies.js";
@@ -43,7 +43,7 @@ export function everyWeek(week) {
   };
   const content = [
     el("span", { text: translate("week.everyWeek") }),
-    ...lines.map((text) => el("small", { text })),
+    ...lines.map((text) => el("small", {}, withTimes(text))),
   ];
   return button(content, click, "quiet week-every", { data: { name: "every" } });
 }
