@@ -56,17 +56,12 @@ export function openMove(booking, done, series = null) {
     drawChoices(form);
     if (tapped !== "start") loadDay(form); // The price and the dates that the booking reaches depend on the length.
   };
-  form.seats = el("select", { name: "move-seat" });
+  const kind = translate(roomOf(booking) ? "rooms.room" : "book.seat");
+  form.seats = el("select", { name: "move-seat", "aria-label": kind });
   form.seats.addEventListener("change", () => {
     choice.setSeat(space.id, form.seats.value);
     drawChoices(form);
   });
-  form.seatField = el(
-    "label",
-    { class: "move-seat" },
-    translate(roomOf(booking) ? "rooms.room" : "book.seat"),
-    form.seats,
-  );
   form.warnings = el("div", { class: "move-warnings", role: "status" });
   form.time = new TimeChoice(setHours, { counts: roomOf(booking) ? "rooms" : "desks" });
   form.scope = series ? scopeField(series, "one") : null;
@@ -184,14 +179,14 @@ function drawChoices(form) {
   form.time.draw({ day, hours, countFree, ...day.limits(row), isRefused });
   const seats = seatsAt(form, hours.first, hours.last);
   form.seat = bestDesk(space, seats, [choice.seatIn(space), booking.seat_id]);
-  const nameOf = (seat) => [seat.label, featuresOf(space, seat)].filter(Boolean).join(" · ");
+  const nameOf = (seat) => [seatName(space.id, seat.id), featuresOf(space, seat)].filter(Boolean).join(" · ");
   setOptions(
     form.seats,
     seats.map((seat) => [seat.id, nameOf(seat)]),
     form.seat?.id,
   );
   const parts = [form.time.node];
-  if (seats.length) parts.push(form.seatField);
+  if (seats.length) parts.push(form.seats);
   if (form.unpayable.size)
     parts.push(el("p", { class: "quiet", data: { unpayable: "" }, text: translate("passes.unpayable") }));
   arrange(form.choices, parts);
