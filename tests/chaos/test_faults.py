@@ -172,11 +172,11 @@ def test_full_disk_rejects_writes_until_filler_file_is_deleted(tmp_path: Path) -
 def test_unsupported_fault_is_reported_and_refused_if_it_was_asked_for(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    nothing = faults.Kind(faults.FAULTS["kill"].strike, missing=lambda: "there is no such thing")
+    nothing = faults.Kind(faults.FAULTS["kill"].strike, "", missing=lambda: "there is no such thing")
     monkeypatch.setitem(faults.FAULTS, "skew", nothing)
     assert storm.main(["--faults", "kill,skew"]) == 2
     output = capsys.readouterr()
-    assert output.out == "without skew: there is no such thing\n"
+    assert output.out == "The fault skew is left out: there is no such thing\n"
     assert output.err == "scripts/chaos: this machine cannot inject skew\n"
 
 

@@ -138,7 +138,9 @@ async def _report_progress(storm: Storm, at: Field, until: float) -> None:
         left = max(0.0, until - time.monotonic())
         faults = len(at.struck)
         held = "/".join(str(checker.resident_bytes(node) >> 20) if node.alive else "-" for node in at.cluster)
-        at.say(f"  {len(storm.diary.calls)} requests, {faults} faults, {held} MiB, {left:.0f} s left")
+        at.say(
+            f"  requests: {len(storm.diary.calls)}; faults: {faults}; memory: {held} MiB; {left:.0f} s left"
+        )
 
 
 def _limits(plan: Plan) -> dict[str, int]:
@@ -426,7 +428,7 @@ def _plan(given: argparse.Namespace) -> Plan:
     )
     omitted = _omitted(plan)
     for name, reason in omitted.items():
-        print(f"without {name}: {reason}", flush=True)
+        print(f"The fault {name} is left out: {reason}", flush=True)
     if len(omitted) == len(faults):
         raise ValueError("none of these faults can be injected")
     needs_every_fault = given.record or given.faults
@@ -455,7 +457,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         print(f"scripts/chaos: {error}", file=sys.stderr)
         return 2
     print(
-        f"seed {plan.seed}: {plan.members} nodes, {given.minutes:g} minutes, network of {plan.network}",
+        f"seed {plan.seed}: {plan.members} nodes, {given.minutes:g} min, network of {plan.network}",
         flush=True,
     )
     if plan.network == "namespaces":
@@ -479,7 +481,7 @@ def _print_results(outcome: Outcome) -> None:
     for failure in (*outcome.verdict.violations[:5], *outcome.verdict.errors[:5]):
         print(failure)
     held = ", ".join(f"{id_} {'/'.join(map(str, mib))}" for id_, mib in outcome.figures["memory_mib"].items())
-    print(f"MiB before, at the end, and after a restart: {held}")
+    print(f"Memory in MiB before, at the end, and after a restart: {held}")
     print("Latency of honest requests, which only --requirements and ./scripts/bench --check judge:")
     print(f"  on healthy nodes: p99 {outcome.figures['healthy']['p99_ms']:.0f} ms")
     for kind, served in outcome.figures["honest"].items():
