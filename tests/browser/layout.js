@@ -192,11 +192,12 @@ async ({ route = "", taps = [], shows = "" }) => {
     }
   }
 
-  /** Find the labels that touch the drawn border of their button or chip. */
+  /** Find the labels that touch the drawn border of their button or chip, and are not reported as spilled. */
   function* crampedLabels(texts) {
     for (const text of texts) {
       const button = text.parentElement.closest("button, .button, .picks label > span");
       if (!button || button.closest(MAY_BE_CUT)) continue;
+      if ([...spilledLabels([text])].length) continue;
       const { borderLeftColor: colour, borderLeftWidth: width } = styleOf(button);
       if (colour === "rgba(0, 0, 0, 0)" || width === "0px") continue;
       const box = button.getBoundingClientRect();

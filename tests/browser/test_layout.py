@@ -51,6 +51,7 @@ async def test_every_screen_fits(
         (f"<p style='{NARROW}'>Coworking on the Neva</p><p>Coworking on the Moika</p>", "is cut"),
         (f"<select style='{NARROW}'><option>Coworking north<option>Coworking south</select>", "is cut"),
         ("<button style='width: 3em'>Забронировать</button>", "runs out"),
+        ("<button style='padding: 0'>Book</button>", "touches the border"),
         (f"<button>Book</button>{COVER}", "is covered"),
         ("<button style='position: fixed; top: 110vh'>Cancel</button>", "off the screen"),
         ("<p style='width: 120vw'>Wide</p>", "px wide"),
