@@ -2,7 +2,6 @@
 // the space's policy. The cost is in ../passes/cost.js.
 
 import { clusterNow } from "../../lib/clock.js";
-import { el, fill, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isApproved } from "../../lib/policies.js";
 import { user } from "../../lib/session.js";
@@ -11,8 +10,7 @@ import { clock, dateOf, later, timeName } from "../../lib/time.js";
 import { contactText } from "../../lib/ui.js";
 import { confirmFinal, deadlineText, policyAt } from "../mine/terms.js";
 import { hoursOn, opensThrough } from "./day.js";
-import { placeOf } from "./labels.js";
-import { summaryOf, whenOf } from "./sentences.js";
+import { summaryOf } from "./sentences.js";
 
 /** Return the last moment at which a booking of this seat and time could be cancelled, or null if there is no deadline. */
 function deadlineOf(place) {
@@ -60,22 +58,3 @@ export function termsText(place) {
 /** Resolve with whether to go on. The user is asked first if the booking could not be cancelled. */
 export const confirmIfFinal = async (place, { isMove = false } = {}) =>
   !isFinal(place) || confirmFinal(summaryOf(place), { isRequest: isApproved(place, user()), isMove });
-
-/** Build the lines that stand by a form's Book button. `cost` is a `costLine` or null. */
-export function summaryLines(cost) {
-  const what = el("b");
-  const when = el("p", { class: "quiet" });
-  const terms = el("p", { class: "quiet" });
-  return {
-    node: el("div", { class: "book-summary", "aria-live": "polite" }, what, when, cost?.node, terms),
-    /** Show a seat and time with its terms, or with the `obstacle` to booking it. */
-    show(place, obstacle = "") {
-      const space = spaceOf(place.space_id);
-      fill(what, withTimes(placeOf(space, dateOf(place.starts_at), place)));
-      what.hidden = !place.seat_id;
-      when.textContent = `${whenOf(space, place)} · ${space.name}`;
-      terms.textContent = obstacle || termsText(place);
-      terms.className = obstacle ? "warn" : "quiet";
-    },
-  };
-}

@@ -1,4 +1,4 @@
-// Pass information for other screens: a booking's cost before it is confirmed, and a link to the user's balance.
+// Pass information for other screens: a booking's cost before it is confirmed.
 
 import { el } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
@@ -6,9 +6,8 @@ import { translate } from "../../lib/i18n.js";
 import { amountText, isPerDate, renewalText } from "../../lib/pass_amounts.js";
 import { deskPolicy, policyOf } from "../../lib/policies.js";
 import { api, spacePath } from "../../lib/requests.js";
-import { hash } from "../../lib/route.js";
 import { user } from "../../lib/session.js";
-import { spaceOf, spaces } from "../../lib/spaces.js";
+import { spaceOf } from "../../lib/spaces.js";
 import { contactText } from "../../lib/ui.js";
 
 // Refetches the newest cost line, which is the only one in view.
@@ -48,35 +47,7 @@ export function waitlistCostText(place) {
   return isPaid ? translate("passes.cost.waitlist") : "";
 }
 
-const costOf = (spaceId, place) => api.get(spacePath(spaceId, "cost"), place).catch(() => null);
-
-/**
- * Return the ids of the seats to which a booking of `slots` slots cannot move because the passes would not cover it.
- * The price is the same all day and for all seats that require a pass, so one request per kind of zone is enough.
- */
-export async function unpayableSeats(booking, daySlots, slots) {
-  const space = spaceOf(booking.space_id);
-  const start = daySlots.find(
-    (each, at) => daySlots[at + slots - 1] && !isWithin(booking, each, daySlots[at + slots - 1]),
-  );
-  if (!start || !requiresPasses(space)) return new Set();
-  const isRoom = (seat) => Boolean(seat?.capacity);
-  const wantsRoom = isRoom(space.seats.find(({ id }) => id === booking.seat_id));
-  const kinds = Map.groupBy(
-    space.seats.filter((seat) => isRoom(seat) === wantsRoom),
-    (seat) => space.zone_rules.some((rule) => rule.zone === seat.zone && rule.passes_required),
-  );
-  const unpayable = async (seats) => {
-    const place = { seat_id: seats[0].id, starts_at: start.starts_at, slots, booking_id: booking.id };
-    return (await costOf(space.id, place))?.affordable === false ? seats.map(({ id }) => id) : [];
-  };
-  return new Set((await Promise.all([...kinds.values()].map(unpayable))).flat());
-}
-
-/** Return whether a booking already covers the whole time from slot `first` to slot `last`. */
-export const isWithin = (booking, first, last) =>
-  Date.parse(booking.starts_at) <= Date.parse(first.starts_at) &&
-  Date.parse(last.ends_at) <= Date.parse(booking.ends_at);
+export const costOf = (spaceId, place) => api.get(spacePath(spaceId, "cost"), place).catch(() => null);
 
 /**
  * Build the line that shows a booking's cost, or return null if the space requires no passes. `update({seat_id,
@@ -108,24 +79,4 @@ export function passNote(day, rows) {
   const number = rows.filter((row) => day.noPass.has(day.rows[row].seat.id)).length;
   if (!number) return "";
   return ` · ${translate(number === rows.length ? "passes.neededAll" : "passes.neededSome", { number })}`;
-}
-
-/**
- * Build the link to the user's passes, visible only if the user has passes or a space requires them. `update()`
- * rechecks that.
- */
-export function passesLink() {
-  const node = el("a", {
-    class: "button quiet",
-    href: hash("mine/passes"),
-    text: translate("passes.mine"),
-    hidden: true,
-  });
-  const update = async () => {
-    node.hidden = !(
-      (await spaces([])).some(requiresPasses) || (await api.get("/api/v1/me/passes?limit=1")).balances.length
-    );
-  };
-  // Ignore errors, because the screen already reports a failure to load.
-  return { node, update: () => update().catch(() => {}) };
 }
