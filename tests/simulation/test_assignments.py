@@ -45,6 +45,9 @@ def test_fixed_desk_invariants_hold_under_faults() -> None:
     settings = Settings(
         fault_seconds=10.0, calm_seconds=12.0, operation_every_seconds=0.5, product_every_seconds=0.03, fixed_desks=True
     )  # fmt: skip
-    world = World(1, settings)
-    world.run()
-    assert "assign" in {act.operation.kind for act in world.product.acts if act.operation.outcome.ok}
+    succeeded = set()
+    for seed in range(1, 5):  # With some seeds, the workload does not get past its set-up.
+        world = World(seed, settings)
+        world.run()
+        succeeded |= {act.operation.kind for act in world.product.acts if act.operation.outcome.ok}
+    assert "assign" in succeeded
