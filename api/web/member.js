@@ -2,7 +2,7 @@
 // loads it when a user logs in or opens one of these screens.
 
 import { followAccountLocale } from "./lib/account_locale.js";
-import { deliverViews, memberDialogs } from "./lib/bundles.js";
+import { deliverViews, memberParts } from "./lib/bundles.js";
 import { offerSetup } from "./lib/first_run.js";
 import { prepareHandOver } from "./lib/hand_over.js";
 import { learn } from "./lib/i18n.js";
@@ -11,6 +11,7 @@ import en from "./locales/en.json" with { type: "json" };
 import ru from "./locales/ru.json" with { type: "json" };
 import account from "./screens/account/index.js";
 import securityLog from "./screens/account/security_log.js";
+import bookingParts from "./screens/book/member_parts.js";
 import cluster from "./screens/cluster/index.js";
 import kiosk from "./screens/door/kiosk.js";
 import seat from "./screens/door/seat.js";
@@ -20,15 +21,13 @@ import join from "./screens/join/index.js";
 import reset from "./screens/join/reset.js";
 import sso from "./screens/join/sso.js";
 import mine from "./screens/mine/index.js";
-import { openMove } from "./screens/mine/move.js";
 import booking from "./screens/mine/one.js";
 import passes from "./screens/passes/index.js";
-import { bookRoom } from "./screens/rooms/booking.js";
 import rooms from "./screens/rooms/index.js";
 import tour from "./screens/tour/index.js";
 
 learn({ en, ru });
-Object.assign(memberDialogs, { bookRoom, openMove });
+Object.assign(memberParts, bookingParts);
 install();
 prepareHandOver();
 offerSetup();

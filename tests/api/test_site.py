@@ -61,6 +61,8 @@ def files() -> dict[str, tuple[str, deskraft.api.static_site.File]]:
         ("screens_book_index =", "app.js"),
         ('"problem.seat-taken":', "words/ru.json"),
         ("screens_history_index =", "member.js"),
+        ("screens_week_index =", "member.js"),
+        ("screens_mine_actions =", "member.js"),
         ('"admin.nav":', "member.js"),
         ("screens_desk_index =", "staff.js"),
         ("screens_admin_plan =", "staff.js"),

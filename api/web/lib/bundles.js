@@ -32,12 +32,12 @@ export function loadBundle(name) {
 }
 
 /**
- * The dialogs that the booking screen opens and a first visit does not need. member.js fills this in.
- * @type {Record<string, (...values: any[]) => any>}
+ * The parts of the booking screen that a first visit does not need. member.js fills this in.
+ * @type {typeof import("../screens/book/member_parts.js").default}
  */
-export const memberDialogs = {};
+export const memberParts = Object.create(null);
 
-export const loadMemberDialogs = () => loadBundle("member").then(() => memberDialogs);
+export const loadMemberParts = () => loadBundle("member").then(() => memberParts);
 
 /** @param {Bundle} name */
 async function run(name) {

@@ -10,6 +10,7 @@ import { nameOf } from "../../lib/session.js";
 import { labelOf, spread } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
+import { annotate } from "./day.js";
 import { face } from "./faces.js";
 
 const WAIT_MS = 4_000; // A change is fetched within this time in a small space. Events meanwhile cause no more fetches.
@@ -18,25 +19,6 @@ const PAGE = 30;
 const COLLEAGUES = "/api/v1/me/colleagues";
 
 const keyOf = ({ space, date }) => `${space.id} ${date} ${space.anonymous}`;
-
-/**
- * Rebuild a day's cell map `name` ("people" or "waiting") with `describe(place)` for every cell that one of `places`
- * covers. Return the changed cells.
- */
-export function annotate(day, name, places, describe) {
-  const before = day[name];
-  const now = new Map();
-  for (const place of places) {
-    const row = day.rowOf.get(place.seat_id);
-    const columns = day.columns(place);
-    if (row === undefined || !columns) continue;
-    for (let at = columns[0]; at <= columns[1]; at += 1) now.set(`${row}.${at}`, describe(place));
-  }
-  day[name] = now;
-  return [...new Set([...before.keys(), ...now.keys()])]
-    .filter((key) => before.get(key) !== now.get(key))
-    .map((key) => key.split(".").map(Number));
-}
 
 export class Company {
   /** @type {any} The list that was last drawn, with the key of its day. */

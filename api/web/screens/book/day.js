@@ -488,3 +488,22 @@ export function hoursOn(space, date) {
 /** Return the holiday or the special opening hours that apply on a local date, or undefined. */
 export const specialDay = (space, date) =>
   space.special_days.find(({ first, last }) => first <= date && date <= last);
+
+/**
+ * Rebuild a day's cell map `name` ("people" or "waiting") with `describe(place)` for every cell that one of `places`
+ * covers. Return the changed cells.
+ */
+export function annotate(day, name, places, describe) {
+  const before = day[name];
+  const now = new Map();
+  for (const place of places) {
+    const row = day.rowOf.get(place.seat_id);
+    const columns = day.columns(place);
+    if (row === undefined || !columns) continue;
+    for (let at = columns[0]; at <= columns[1]; at += 1) now.set(`${row}.${at}`, describe(place));
+  }
+  day[name] = now;
+  return [...new Set([...before.keys(), ...now.keys()])]
+    .filter((key) => before.get(key) !== now.get(key))
+    .map((key) => key.split(".").map(Number));
+}

@@ -12,8 +12,7 @@ import { user } from "../../lib/session.js";
 import { isLive, spaces, spread } from "../../lib/spaces.js";
 import { daysAfter, overlaps } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
-import { annotate } from "./company.js";
-import { Day, placesOf, readSlots } from "./day.js";
+import { annotate, Day, placesOf, readSlots } from "./day.js";
 import { mine } from "./requests.js";
 
 const TYPES = [

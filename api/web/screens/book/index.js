@@ -7,12 +7,14 @@
 // - selection.js, finder.js, best_desk.js: the hours and the desk that the screen offers for that choice.
 // - action_bar.js, actions.js, requests.js, ticket.js: booking the selection.
 // - member.js: features for logged-in users, such as results, own bookings, "Who's in" and the week (../week/).
+// - member_parts.js: the list of what only members need, which is loaded with the second bundle.
 //
 // A member's week stands beside the day. A narrow screen shows the week alone, or the day if the address has a date.
 //
 // Anonymous visitors can browse everything. Their choice survives a login, because the address holds it.
 
 import { onConnection, Problem } from "../../lib/api.js";
+import { loadMemberParts, memberParts } from "../../lib/bundles.js";
 import { pause } from "../../lib/clock.js";
 import { clear, el, fill, nextTask } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
@@ -29,7 +31,6 @@ import { DayFeed } from "./feed.js";
 import { Filters } from "./filters.js";
 import { Finder } from "./finder.js";
 import { placeOf } from "./labels.js";
-import { attach, loadWeek, showWeekAlone, showWeekBeside } from "./member.js";
 import { Selection } from "./selection.js";
 import { Stage } from "./stage.js";
 import { TimeChoice } from "./time_choice.js";
@@ -98,7 +99,8 @@ class Screen {
       this.gone = true;
       for (const each of this.stops) each();
     };
-    if (user()) await loadWeek(this, parameters.for);
+    if (user()) await this.retrying(loadMemberParts);
+    if (user() && this.container.isConnected) await memberParts.loadWeek(this, parameters.for);
     if (!this.container.isConnected) return stop;
     this.space = await this.retrying(currentSpace);
     await this.head.prepare(this.space);
@@ -106,9 +108,9 @@ class Screen {
     this.date = chosenDate(this.space, this.choice.date);
     const hasDate = this.date === parameters.date || Boolean(this.actions.unfinished);
     fill(this.container, el("h1", { class: "unseen", text: translate("book.title") }));
-    if (this.week && showWeekAlone(this, hasDate)) return stop;
+    if (this.week && memberParts.showWeekAlone(this, hasDate)) return stop;
     this.mount();
-    if (this.week) showWeekBeside(this);
+    if (this.week) memberParts.showWeekBeside(this);
     this.note();
     this.head.draw(this.space, this.date);
     this.stops.push(
@@ -118,7 +120,7 @@ class Screen {
       onConnection((connection) => this.actions.connectionChanged(connection)),
     );
     await busy(null, () => this.feed.load());
-    if (this.week) attach(this);
+    if (this.week) memberParts.attach(this);
     return stop;
   }
 

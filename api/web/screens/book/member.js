@@ -10,7 +10,6 @@ import { balanceLine } from "../passes/balance.js";
 import { Week } from "../week/index.js";
 import { Company } from "./company.js";
 import { Preferences } from "./preferences.js";
-import { reasonOf } from "./sentences.js";
 
 const WIDE = matchMedia("(min-width: 64rem)"); // Room for the week beside the day. Must match week/style.css.
 
@@ -77,15 +76,4 @@ export function attach(screen) {
   screen.company.read(0);
   const announce = ({ data }) => toast(translate("book.promoted", { what: screen.what(data) }));
   screen.stops.push(followOwn(["deskraft.waitlist.promoted"], announce));
-}
-
-/** Return the reason why the selected hours cannot be booked, or "". The action bar speaks for a chosen desk. */
-export function noticeText(screen) {
-  const { bar, day, feed, selection } = screen;
-  const { first, last } = selection.hours;
-  const refusal = !["done", "choice", "full"].includes(bar.mode) && day.refusal(first, last);
-  if (!refusal) return "";
-  const [own] = feed.ownDuring(first, last);
-  const isSeated = own && refusal.code === "seated-elsewhere";
-  return isSeated ? translate("book.besides", { what: screen.what(own, true) }) : reasonOf(refusal);
 }

@@ -3,13 +3,13 @@
 // Her taps change the choice, and `offer` then derives the selection from it. Nothing that the page substitutes flows
 // back into the choice, and `substitutions` names each difference.
 
+import { memberParts } from "../../lib/bundles.js";
 import { translate } from "../../lib/i18n.js";
 import { seatName } from "../../lib/spaces.js";
 import { clock, dayName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { covers } from "./day.js";
 import { isLow } from "./desk_list.js";
-import { showOwn } from "./own_booking.js";
 import { unavailableText } from "./sentences.js";
 import { lengthOf } from "./time_choice.js";
 
@@ -227,7 +227,7 @@ export class Selection {
     if (this.isFrozen) return;
     if (day.state(row, column) === "mine") {
       this.dismiss();
-      showOwn(this.screen, feed.bookingAt(row, column), row);
+      memberParts.showOwn(this.screen, feed.bookingAt(row, column), row);
     } else this.choose({ row, ...day.hoursFrom(column, this.pickedSlots * day.space.slot_minutes) });
   }
 

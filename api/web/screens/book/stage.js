@@ -16,9 +16,8 @@ import { passNote } from "../passes/cost.js";
 import { covers, firstOpen } from "./day.js";
 import { DeskList } from "./desk_list.js";
 import { Grid } from "./grid.js";
-import { noticeText } from "./member.js";
 import { Plan } from "./plan.js";
-import { closedText } from "./sentences.js";
+import { closedText, reasonOf } from "./sentences.js";
 
 const LAYOUT = "book.layout";
 const LIST_PAGE = 40;
@@ -299,4 +298,15 @@ export class Stage {
   focus() {
     this.view.focus();
   }
+}
+
+/** Return the reason why the selected hours cannot be booked, or "". The action bar speaks for a chosen desk. */
+function noticeText(screen) {
+  const { bar, day, feed, selection } = screen;
+  const { first, last } = selection.hours;
+  const refusal = !["done", "choice", "full"].includes(bar.mode) && day.refusal(first, last);
+  if (!refusal) return "";
+  const [own] = feed.ownDuring(first, last);
+  const isSeated = own && refusal.code === "seated-elsewhere";
+  return isSeated ? translate("book.besides", { what: screen.what(own, true) }) : reasonOf(refusal);
 }

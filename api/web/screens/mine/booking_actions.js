@@ -1,6 +1,5 @@
 // A member's actions on a booking, the same wherever it is shown: one button for the action that is due, and a menu.
 
-import { loadMemberDialogs } from "../../lib/bundles.js";
 import { clusterNow } from "../../lib/clock.js";
 import { find } from "../../lib/dom.js";
 import { saveFile } from "../../lib/download.js";
@@ -14,6 +13,7 @@ import { editMeeting, roomOf } from "../rooms/attendees.js";
 import { act, cancelBooking, checkIn, comingDates, decline, seriesOf, takeAnother } from "./actions.js";
 import { checkInFrom, isCheckInOpen, loadMine } from "./data.js";
 import { placeName } from "./labels.js";
+import { openMove } from "./move.js";
 import { writeOn } from "./notes.js";
 import { endsAtClosing, extend, guardExtend, hasSlotsLeft, leaveEarly } from "./running.js";
 import { extendSeries } from "./series.js";
@@ -73,7 +73,7 @@ function offeredActions(view, booking) {
   const coming = view.data ? comingDates(view, booking) : [];
 
   const edit = (series) => act(view, () => editMeeting(booking, series));
-  const move = async (series) => (await loadMemberDialogs()).openMove(booking, view.reload, series);
+  const move = (series) => openMove(booking, view.reload, series);
   const addDates = () => act(view, () => extendSeries(view.data.series.get(booking.id).record, coming));
   const cancel = () => cancelBooking(view, booking);
   const refuse = () => decline(view, booking);
