@@ -66,6 +66,9 @@ async def test_member_reads_her_hours_and_their_renewal(node, open_page):
     await expect(line).to_have_text("You have 30 min of desk time left. Renews on 22 December.")
     await expect(page.locator("main")).to_contain_text("30 min of desk time left. Renews on 22 December. Ask")
     await assert_accessible(page)
+    pack = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 10}
+    await called(node, await node.admin(), "/api/v1/admin/passes", pack)
+    await expect(line).to_contain_text("10 h 30 min of desk time left. Plan: 1 h 30 min of desk time a month")
 
 
 async def test_member_with_a_monthly_limit_reads_it_instead_of_no_passes(node, open_page):

@@ -9,15 +9,23 @@ import { deskPolicy } from "../../lib/policies.js";
 import { api } from "../../lib/requests.js";
 import { isAdmin, user } from "../../lib/session.js";
 import { spaceName, spaces } from "../../lib/spaces.js";
-import { durationName } from "../../lib/time.js";
+import { daysAfter, durationName } from "../../lib/time.js";
 import { hasMonthlyLimit, requiresPasses } from "./cost.js";
+import { planText } from "./parts.js";
 
-/** Describe the sum of these balances in one unit. */
+/** Return whether all of a balance expires when its plan renews. */
+const isOnlyPlan = ({ lots, plan }) =>
+  lots.every((lot) => plan && lot.expires_on === daysAfter(plan.renews_on, -1));
+
+/** Describe the sum of these balances in one unit. Beside a pack, the text says how much of it renews. */
 function unitText(unit, balances) {
   const ofUnit = balances.filter((balance) => balance.unit === unit);
   const total = ofUnit.reduce((sum, { balance }) => sum + balance, 0);
-  const [renewal] = ofUnit.flatMap(({ plan }) => plan?.renews_on ?? []).sort();
-  return translate("passes.youHave", { amount: amountText(total, unit) }) + renewalText(renewal);
+  const left = translate("passes.youHave", { amount: amountText(total, unit) });
+  const plans = ofUnit.flatMap(({ plan }) => plan ?? []);
+  if (!ofUnit.every(isOnlyPlan)) return [left, ...plans.map((plan) => `${planText(plan, unit)}.`)].join(" ");
+  const [renewal] = plans.map((plan) => plan.renews_on).sort();
+  return left + renewalText(renewal);
 }
 
 function limitText(limit) {

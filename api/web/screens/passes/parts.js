@@ -29,7 +29,7 @@ const termsText = ({ valid_until: validUntil, expires_on: expiresOn }) =>
     .filter(Boolean)
     .join(", ");
 
-function planText(plan, unit) {
+export function planText(plan, unit) {
   const values = { amount: amountText(plan.amount, unit), date: renewalDay(plan.renews_on) };
   return translate(plan.paused ? "passes.planPaused" : "passes.planRenews", values);
 }
