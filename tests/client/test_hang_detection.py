@@ -99,6 +99,7 @@ async def test_slow_call_is_sent_once(
     assert attempts(nodes) == [1, 0, 0]
 
 
+@pytest.mark.system
 async def test_steady_slow_line_is_probed_only_during_the_first_call(
     nodes: list[FakeNode], transport: Transport
 ) -> None:
@@ -148,6 +149,7 @@ async def test_stalled_client_does_not_blame_the_node(nodes: list[FakeNode], tra
     assert attempts(nodes) == [1, 0, 0]
 
 
+@pytest.mark.system
 async def test_overloaded_client_sends_no_probes(nodes: list[FakeNode], transport: Transport) -> None:
     nodes[0].work_seconds = 0.5
     call = asyncio.create_task(transport.call(CALL, PATIENCE_SECONDS))
