@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from deskraft.api.core.transport import pacing
-from deskraft.api.core.views.unusable_passes import after_switch
+from deskraft.api.spaces.spaces.pricing_changes import after_switch
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, Lot
 from deskraft.statemachine.spaces.spaces.model import Policy
 from deskraft.statemachine.versions import needed

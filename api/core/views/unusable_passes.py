@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.views.people import person_view
 from deskraft.statemachine.accounts.user_limits.model import OwnPolicy
 from deskraft.statemachine.booking.passes.model import AccountKey
@@ -93,33 +92,6 @@ def unusable_text(holder: str, unit: Unit) -> str:
         f"{holder} cannot spend {UNITS[unit].label}s, because no space charges them in that unit. "
         "Grant another unit, or check passes_required and desks_by_hour in the limits that apply to them."
     )
-
-
-async def after_switch(
-    state: State, before: SpaceRules, rules: SpaceRules, limit: int
-) -> list[PolicyWarningView]:
-    """Return warnings for up to `limit` balances that a change of a space's rules makes unusable."""
-    if _pricing(before) == _pricing(rules):
-        return []
-    earlier = Spending(state, before)
-    later = Spending(state, rules)
-
-    def spenders(key: AccountKey) -> int:
-        return len(state.accounts.members.get(key.group_id, ())) or 1
-
-    warnings: list[PolicyWarningView] = []
-    async for key in paced(list(state.passes.accounts), weight=spenders):
-        if len(warnings) >= limit:
-            break
-        if not earlier.is_unusable(key):
-            warnings += later.warnings([key])
-    return warnings
-
-
-def _pricing(rules: SpaceRules) -> object:
-    policies = [("", rules.policy), *((entry.group_id, entry.policy) for entry in rules.group_policies)]
-    switches = [(group_id, policy.passes_required, policy.desks_by_hour) for group_id, policy in policies]
-    return switches, any(zone.passes_required for zone in rules.zones)
 
 
 def usable_accounts(state: State, user_ids: Iterable[str]) -> list[AccountKey]:
