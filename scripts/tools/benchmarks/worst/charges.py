@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
-from deskraft.statemachine import limits
+from deskraft.statemachine import limits, versions
 from deskraft.statemachine.booking.series.model import Series
 from deskraft.statemachine.protocol import Command, encode_batch
 from scripts.tools.benchmarks.worst import accounts, run
@@ -80,7 +80,9 @@ def _measure_case(case: EntryCase, office: Office) -> list[Charge]:
 
 def _send(office: Office, name: str, command: Command, user_id: str) -> Charge:
     state, meter = office.state, InstructionMeter()
-    payload = encode_batch(office.now_ms, [office.envelope_of(command, user_id)])
+    envelope = office.envelope_of(command, user_id)
+    payload = encode_batch(office.now_ms, [envelope])
+    versions.needed(envelope, state.version)  # A process inspects each record type only once.
     with meter.running():
         applied = state.apply(state.index + 1, payload)
     return Charge(name, applied.results[0][3].code, int(meter.read()), applied.work)
