@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from deskraft.statemachine import limits, versions
 from deskraft.statemachine.booking.series.model import Series
-from deskraft.statemachine.protocol import Command, encode_batch
+from deskraft.statemachine.protocol import Command, decode_envelope, encode_batch
 from scripts.tools.benchmarks.worst import accounts, run
 from scripts.tools.benchmarks.worst.meters import InstructionMeter
 from scripts.tools.benchmarks.worst.office import MEMBER, REGULAR, REVISION, Office, cell
@@ -82,7 +82,9 @@ def _send(office: Office, name: str, command: Command, user_id: str) -> Charge:
     state, meter = office.state, InstructionMeter()
     envelope = office.envelope_of(command, user_id)
     payload = encode_batch(office.now_ms, [envelope])
-    versions.needed(envelope, state.version)  # A process inspects each record type only once.
+    decoded = decode_envelope(envelope)
+    assert decoded is not None
+    versions.needed(decoded, state.version)  # A process inspects each record type only once.
     with meter.running():
         applied = state.apply(state.index + 1, payload)
     return Charge(name, applied.results[0][3].code, int(meter.read()), applied.work)
