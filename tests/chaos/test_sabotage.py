@@ -23,6 +23,7 @@ class Trap(NamedTuple):
 
     faults: tuple[str, ...]
     output: str
+    least_faults: int = 3
 
 
 TRAPS = {
@@ -35,6 +36,8 @@ TRAPS = {
     "trickling-sink": Trap(("transfer",), "webhook: never received"),
     "unlimited-guesses": Trap(("log-in-burst",), "passwords of one login were verified"),
     "patient-server": Trap(("slow-readers",), "has not disconnected them"),
+    "blocking-log": Trap(("stalled-log",), "did not answer while its log was not read", least_faults=1),
+    "shared-look-ups": Trap(("dead-name",), "healthy nodes: only", least_faults=1),
     "unavailable-reads": Trap(("hand-over",), "healthy nodes: only .* look: 503 unavailable"),
 }
 
@@ -52,7 +55,7 @@ def test_planted_defect_fails_chaos_run(defect: str, tmp_path: Path, monkeypatch
         seed=seed_of_run(),
         every_seconds=5.0,
         overlapping=False,
-        least_faults=3,
+        least_faults=trap.least_faults,
         operations_per_second=150.0,
         catch_up_seconds=2.0,  # Lost data never arrives, so waiting longer would not help.
     )

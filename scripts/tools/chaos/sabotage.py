@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import os
 import sys
 import threading
 from collections import deque
@@ -26,8 +27,11 @@ from deskraft.node.delivery import runner
 from deskraft.node.delivery.outbox import Outbox
 from deskraft.node.raft import election
 from deskraft.node.raft.read_index import PendingReads
+from deskraft.node.runtime.event_loop import NodeLoop
+from deskraft.node.runtime.log_buffer import LogBuffer
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.node.storage.writer_thread import JournalWriter
+from deskraft.node.transport.peer_name import PeerName
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays
 
@@ -139,6 +143,21 @@ def trickling_sink() -> None:
     Outbox.refill = lambda *_: []  # type: ignore[method-assign]  # Plant the defect.
 
 
+def blocking_log() -> None:
+    """Write log lines on the thread that logs them, so that a full pipe stops the event loop."""
+    LogBuffer.write = lambda self, message: os.write(self._descriptor, message)  # type: ignore[method-assign]  # Plant the defect.
+
+
+def shared_look_ups() -> None:
+    """Resolve the peers' names in libuv's small pool, which the abandoned look-ups of a dead name fill."""
+
+    async def unresolved(self: PeerName) -> list[str]:
+        return [self._host]
+
+    PeerName.ips = unresolved  # type: ignore[method-assign]  # Plant the defect.
+    del NodeLoop.create_connection
+
+
 def double_booking() -> None:
     """Confirm a booking although its seat is taken."""
     claim = Occupancy.claim
@@ -192,6 +211,8 @@ DEFECTS: dict[str, Callable[[], None]] = {
     "trickling-sink": trickling_sink,
     "unlimited-guesses": unlimited_guesses,
     "patient-server": patient_server,
+    "blocking-log": blocking_log,
+    "shared-look-ups": shared_look_ups,
     "unavailable-reads": lambda: refused_reads("unavailable"),
 }
 REQUIREMENT_DEFECTS: dict[str, Callable[[], None]] = {
