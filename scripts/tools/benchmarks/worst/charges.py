@@ -82,9 +82,8 @@ def _send(office: Office, name: str, command: Command, user_id: str) -> Charge:
     state, meter = office.state, InstructionMeter()
     envelope = office.envelope_of(command, user_id)
     payload = encode_batch(office.now_ms, [envelope])
-    decoded = decode_envelope(envelope)
-    assert decoded is not None
-    versions.needed(decoded, state.version)  # A process inspects each record type only once.
+    # A process inspects each record type only once, so that is not counted.
+    versions.needed(decode_envelope(envelope), state.version)
     with meter.running():
         applied = state.apply(state.index + 1, payload)
     return Charge(name, applied.results[0][3].code, int(meter.read()), applied.work)
