@@ -63,12 +63,12 @@ def file_of(rows, kind="csv"):
 
 def has_job(node, job, token):
     headers = {"Authorization": f"Bearer {token}"}
-    with (
-        suppress(HTTPError),
-        urlopen(Request(f"{node.url}/api/v1/admin/import-jobs/{job.id}", headers=headers)),
-    ):
-        return True
-    return False
+    try:
+        with urlopen(Request(f"{node.url}/api/v1/admin/import-jobs/{job.id}", headers=headers)):
+            return True
+    except HTTPError as error:
+        error.close()
+        return False
 
 
 def stay_with_the_given_node(monkeypatch):
