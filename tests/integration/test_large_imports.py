@@ -155,7 +155,7 @@ async def test_maximum_size_import_causes_no_election(tmp_path, monkeypatch, kin
     async with running_cluster(tmp_path, spaces=OFFICES) as cluster:
         await cluster.wait_for_version(3)
         leader = await cluster.wait_for_leader()
-        term, numbers = (await cluster.status(leader)).term, count()
+        term, numbers = (await cluster.wait_for_status(leader)).term, count()
         async with Client(leader.url) as admin, Client(leader.url) as member:
             await admin.login(ADMIN_LOGIN, ADMIN_PASSWORD)
             await member.register("member", ADMIN_PASSWORD)

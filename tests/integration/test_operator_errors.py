@@ -245,9 +245,10 @@ async def test_node_with_different_secret_cannot_join(tmp_path: Path) -> None:
 
         async def logs_reason() -> bool:
             assert stranger.alive, stranger.tail()
-            result = any(
-                "are cluster, secret_file and release the same there" in line for line in stranger.last_run()
-            )
+            logged = "\n".join(stranger.last_run())
+            if "event=started" not in logged:
+                return False
+            result = "are cluster, secret_file and release the same there" in logged
             return result and all(
                 "unauthenticated" in node.log.read_text(encoding="utf-8") for node in others
             )
@@ -256,8 +257,7 @@ async def test_node_with_different_secret_cannot_join(tmp_path: Path) -> None:
         await _both_serve(ada, others, 9)
         assert (await ada.get(stranger, "/readyz")).status == 503
         for node in others:
-            seen = await cluster.status(node)
-            assert seen is not None
+            seen = await cluster.wait_for_status(node)
             assert [member.id for member in seen.members if not member.reachable] == [stranger.id]
         forgery = await ada.get(stranger, "/history?consistency=stale")
         assert forgery.status == 401, "tokens of the cluster are not its tokens"
@@ -314,7 +314,7 @@ async def test_garbage_on_peer_port_does_not_affect_cluster(tmp_path: Path) -> N
         nodes = list(cluster)
         async with under_load(cluster, 2, rng.randrange(1 << 30)) as load:
             await load.progress(10)
-            before = await cluster.statuses()
+            before = {node.id: await cluster.wait_for_status(node) for node in nodes}
             with ExitStack() as silent:
                 for number in range(FLOOD):
                     host, port = nodes[number % 3].raft.split(":")
@@ -328,7 +328,7 @@ async def test_garbage_on_peer_port_does_not_affect_cluster(tmp_path: Path) -> N
                 )
                 assert set(responses) == {b""}, "a stranger was told something"
                 await load.progress(20)
-            after = await cluster.statuses()
+            after = {node.id: await cluster.wait_for_status(node) for node in nodes}
         for node in nodes:
             seen, was = after[node.id], before[node.id]
             assert (seen.term, seen.leader_id) == (was.term, was.leader_id), node.id

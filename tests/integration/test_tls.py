@@ -141,8 +141,8 @@ async def who_has_no_certificate_stays_outside(operator: Operator, node: NodePro
         return any("closed our handshake" in line for line in node.last_run())
 
     await operator.cluster.wait_until(is_reported, LEADER_SECONDS, f"{node.id} does not notice")
-    seen = await operator.cluster.status(node)
-    assert seen is not None and seen.leader_id is None
+    seen = await operator.cluster.wait_for_status(node)
+    assert seen.leader_id is None
     operator.write("accept", "require")
     await operator.restart(node)
     await operator.cluster.wait_until_equal()

@@ -347,6 +347,18 @@ class ProcessCluster:
         except (aiohttp.ClientError, TimeoutError, OSError):
             return None
 
+    async def wait_for_status(self, node: NodeProcess) -> Cluster:
+        """Return the node's status as soon as it responds. A node dials its peers before its API is open."""
+        found: list[Cluster] = []
+
+        async def responds() -> bool:
+            if status := await self.status(node):
+                found.append(status)
+            return bool(found)
+
+        await self.wait_until(responds, READY_SECONDS, f"{node.id} does not respond")
+        return found[0]
+
     def _member_token(self) -> str:
         """Return a token, derived from the cluster's secret file, that grants access to the full cluster status."""
         return MemberTokens(Keyring.load(self.folder / "secret")).active
