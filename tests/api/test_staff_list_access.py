@@ -90,6 +90,37 @@ async def test_answer_reopens_the_account_for_that_name_only(node):
     assert blocked(node) == ["ida"]
 
 
+@with_and_without_hold
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("address", [IDA, NEW])
+@pytest.mark.parametrize("is_unblocked", [False, True])
+async def test_both_jobs_of_a_renamed_returner_wait_for_one_answer(node, hold, order, address, is_unblocked):
+    await ida_leaves(node)
+    if is_unblocked:
+        await administer(node, "ida", "unblock")
+    jobs = [row(1, "Ida Horn", address), row(2, "Ida Horn", address, "Design")][::order]
+    rows = [*jobs, row(3, "Max Roth", MAX)]
+    view = await night(node, *rows, hold=hold)
+    assert codes(view["lines"]) == []
+    assert (tally(view)[:3], view["skipped_by_reason"]) == ((1, 0, 0), {"held": 2})
+    assert (accounts(node)["ida"][0], await reset_goes_to(node, IDA)) == ("Ida Falk", None)
+
+    view = await night(node, *rows, hold=hold, answers=answer(view["held"][:1], "same"))
+    assert (tally(view)[:3], node.replica.state.held_rows.by_key) == ((0, 1, 0), {})
+    assert accounts(node)["ida"] == ("Ida Horn", address, ("design", "sales"), False)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize("status", ["Active", "Terminated"])
+@pytest.mark.parametrize(("choice", "added", "still_blocked"), [("new", 1, ["ida"]), ("same", 0, [])])
+async def test_answer_about_two_jobs_is_not_needed_again(node, order, status, choice, added, still_blocked):
+    await ida_leaves(node)
+    jobs = [row(1, "Ida Horn", NEW, status=status), row(2, "Ida Horn", NEW)][::order]
+    answers = answer((await night(node, *jobs))["held"], choice)
+    assert (tally(await night(node, *jobs, answers=answers))[0], blocked(node)) == (added, still_blocked)
+    assert (tally(await night(node, *jobs))[:3], node.replica.state.held_rows.by_key) == ((0, 0, 0), {})
+
+
 @pytest.mark.parametrize("is_blocked_by_hand", [False, True])
 async def test_unblocking_does_not_answer_the_question_about_a_reused_id(node, is_blocked_by_hand):
     await night(node, row())
