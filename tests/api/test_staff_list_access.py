@@ -25,7 +25,7 @@ from tests.api.test_staff_list_held import (
     registers_outside_the_list,
     without_ids,
 )
-from tests.api.test_staff_list_rules import NEW, administer, night, reset_goes_to, row
+from tests.api.test_staff_list_rules import HEAD, NEW, administer, night, reset_goes_to, row
 from tests.client.test_cli import Shell
 
 with_and_without_hold = pytest.mark.parametrize("hold", [False, True])
@@ -377,3 +377,17 @@ async def test_terminal_asks_before_the_import_assumes_an_answer(node, tmp_path,
     shell = Shell(tmp_path, str(node.client.make_url("")))
     result = await asyncio.to_thread(shell, "import", "people", f"{tmp_path}/staff.csv", "--sync")
     assert (result.exit_code, accounts(node)["ida"]) == (0, account), result.output
+
+
+async def test_terminal_without_hold_does_not_prompt_for_a_list_that_0_7_applied(node, tmp_path, monkeypatch):
+    damaged = row("", "??? ????", MAX)
+    await night(node, row(), damaged)
+    await night(node, damaged)
+    (tmp_path / "staff.csv").write_text(HEAD + row(name="Ida Horn") + damaged)
+    monkeypatch.setattr(table_reading, "is_interactive", lambda: True)
+    monkeypatch.setenv("DESKRAFT_TOKEN", node.importer)
+    shell = Shell(tmp_path, str(node.client.make_url("")))
+    result = await asyncio.to_thread(shell, "import", "people", f"{tmp_path}/staff.csv")
+    assert (result.exit_code, blocked(node)) == (0, ["ida"]), result.output
+    assert "--answer same-ida-" in result.output
+    assert "--answer same-max-" in result.output

@@ -168,12 +168,13 @@ def import_(
     asked: set[str] = set()
     while what == "people" and table_reading.is_interactive():
         preview = context.run(partial(work, dry_run=True), explain)
+        questions = [line for line in preview.held if line.question and line.question not in asked]
         if table_reading.can_prompt(preview.lines):
             options = table_reading.prompt_for_answers(preview.lines, options)
-        elif questions := [line for line in preview.held if line.question and line.question not in asked]:
+        elif hold and questions:  # Without --hold, an earlier release's script expects no such prompt.
             options = table_reading.prompt_for_answers(questions, options, may_postpone=True)
             asked.update(line.question for line in questions)
-        elif assumptions := table_reading.assumptions(preview, options):
+        elif assumptions := table_reading.assumed_newcomers(preview, options):
             options = table_reading.prompt_for_answers(assumptions, options, has_default=True)
         else:
             break

@@ -130,12 +130,14 @@ def can_prompt(lines: Iterable[LineView]) -> bool:
     return any(line.question for line in lines) and is_interactive()
 
 
-def assumptions(preview: ImportView, options: ReadOptions) -> list[LineView]:
-    """Return the unanswered warnings about which account a row means."""
+def assumed_newcomers(preview: ImportView, options: ReadOptions) -> list[LineView]:
+    """Return the unanswered warnings about rows that would get a new account on an assumption."""
     return [
         line
         for line in preview.warnings
-        if line.code == "ambiguous-match" and line.question and line.question not in options.answers
+        if line.code == "ambiguous-match"
+        and line.choices[:1] == ["new"]
+        and line.question not in options.answers
     ]
 
 
