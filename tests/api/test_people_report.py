@@ -6,7 +6,9 @@ import openpyxl
 import pytest
 
 from deskraft.api.booking.reports import people_tally
+from deskraft.statemachine import gates
 from deskraft.statemachine.booking.passes import store
+from deskraft.statemachine.versions import VERSION
 from deskraft.wire.people_report import UsageView
 from deskraft.wire.spaces import WEEKDAYS
 from tests.api.conftest import expect_problem
@@ -107,6 +109,26 @@ async def test_charge_made_long_ahead_counts_while_its_date_is_retained(office):
     await office.go_to(100, 10)
     assert await rows(office, 55, 65) == [("", {"desk_hours": 1})]
     assert await is_incomplete(office, 55, 65)
+
+
+@pytest.mark.parametrize("keeps_date", [True, False])
+async def test_retention_warns_of_an_early_booking_only_if_its_own_charge_lost_its_date(
+    office, monkeypatch, keeps_date
+):
+    if not keeps_date:
+        monkeypatch.setattr(gates, "CHARGE_KEEPS_RETAINED_DATE", VERSION + 1)
+    await office.set(keep_history_months=1, policy={"desks_by_hour": True})
+    await office.grant(9, unit="desk_hour")
+    await office.book(60)
+    await office.book(1)
+    await office.go_to(59, 10)
+    await office.book(60, 15)
+    for day in (70, 75):
+        await office.go_to(day, 10)
+    charged = 2 if keeps_date else 1
+    assert await rows(office, 55, 65) == [("alice", {"desk_hours": 2, "charged_desk_hours": charged})]
+    assert await is_incomplete(office, 55, 65) is not keeps_date
+    assert await is_incomplete(office, 1, 5)
 
 
 @pytest.mark.parametrize("moves_away", [False, True])

@@ -52,8 +52,7 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
     first, last = context.query["from"], context.query["to"]
     tally = PeopleTally(state, [span_of(space, first, last) for space in chosen_spaces(context, state)])
     with context.services.concurrency.report():
-        await tally.count_bookings(context.services.replica.archive)
-        await tally.count_charges(first, last)
+        await tally.count(context.services.replica.archive, first, last)
         total, rows = await _total_and_rows(state, tally)
     view = PeopleReportView(
         context.query.get("space_id"),

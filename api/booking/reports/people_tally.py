@@ -46,31 +46,45 @@ class PeopleTally:
         self._state = state
         self._spans = {span.space.id: span for span in spans}
         self.by_person: dict[int, Usage] = defaultdict(Usage)
-        # No charge for the spans is older than this time, because a charge is never older than its booking.
-        self._charged_since_ms = min((span.start_cell for span in spans), default=0) * CELL_MS
+        self.charges_incomplete = False  # Whether a charge that has lost its date may belong to the spans.
         self._undated_until_ms = -1  # The time of the latest charge whose date the ledger may have lost.
+        self._evicted_until_ms = -1  # The same, but only for losses to a full ledger, not to retention.
+        self._first_charges_ms: dict[tuple[str, int, int], int] = {}  # By space, person and date.
 
-    @property
-    def charges_incomplete(self) -> bool:
-        """Whether a charge that has lost its date may belong to the spans."""
-        return self._undated_until_ms >= self._charged_since_ms
+    async def count(self, archive: ArchiveReader, first: date, last: date) -> None:
+        """Count the spans, which cover these local dates. Charges come first, because bookings are checked against them."""
+        await self._count_charges(first, last)
+        await self._count_bookings(archive)
 
-    async def count_bookings(self, archive: ArchiveReader) -> None:
+    async def _count_bookings(self, archive: ArchiveReader) -> None:
         """Add the booked time within the spans, and the no-shows that start within them."""
         async for batch in all_batches(self._state, archive, list(self._spans.values())):
             span = self._spans[batch.space_id]
-            self._note_earliest_booking(batch, span)
+            self.charges_incomplete = self.charges_incomplete or self._may_lack_charge(batch, span)
             if batch.status == "confirmed":
                 self._count_time(batch, span)
             elif batch.status == "released":
                 for person in batch.beginning_in(span.start_cell, span.end_cell).people:
                     self.by_person[person].no_shows += 1
 
-    def _note_earliest_booking(self, batch: Batch, span: Span) -> None:
-        for start, cells, lead_hours in zip(batch.starts, batch.cells, batch.leads, strict=True):
-            if start < span.end_cell and start + cells > span.start_cell:
-                created_ms = start * CELL_MS - (lead_hours + 1) * HOUR_MS  # The lead is rounded down.
-                self._charged_since_ms = min(self._charged_since_ms, created_ms)
+    def _may_lack_charge(self, batch: Batch, span: Span) -> bool:
+        """Return whether the charge of one of these bookings may have lost its date. No charge is older than its booking."""
+        zone = zone_of(span.space.timezone)
+        for person, start, cells, lead_hours in zip(
+            batch.people, batch.starts, batch.cells, batch.leads, strict=True
+        ):
+            created_ms = start * CELL_MS - (lead_hours + 1) * HOUR_MS  # Up to an hour too early.
+            is_in_span = start < span.end_cell and start + cells > span.start_cell
+            if not is_in_span or created_ms > self._undated_until_ms:
+                continue
+            if created_ms <= self._evicted_until_ms:
+                return True
+            # Retention clears a date's oldest charges first, so a charge as old as the booking shows that none is lost.
+            day = instant_of_cell(max(start, span.start_cell), zone).toordinal()
+            charged_ms = self._first_charges_ms.get((batch.space_id, person, day))
+            if charged_ms is None or charged_ms > created_ms + HOUR_MS:
+                return True
+        return False
 
     def _count_time(self, batch: Batch, span: Span) -> None:
         is_room = [self._state.spaces.is_room(batch.space_id, seat_id) for seat_id in batch.seat_ids]
@@ -85,14 +99,15 @@ class PeopleTally:
             else:
                 self.by_person[person].desk_minutes += minutes
 
-    async def count_charges(self, first: date, last: date) -> None:
+    async def _count_charges(self, first: date, last: date) -> None:
         """Add the charges and refunds for these local dates. A group's passes count for the member who spent them."""
         days = range(first.toordinal(), last.toordinal() + 1)
         first_named_days = {space_id: self._first_named_day(span) for space_id, span in self._spans.items()}
+        since_ms = min((span.start_cell for span in self._spans.values()), default=0) * CELL_MS
         passes = self._state.passes
         if passes.ledger and passes.count > MAX_LEDGER_LINES:
             # A full ledger may have deleted its oldest lines without a trace.
-            self._undated_until_ms = next(iter(passes.ledger.values())).at_ms
+            self._undated_until_ms = self._evicted_until_ms = next(iter(passes.ledger.values())).at_ms
         # The order does not matter here, and copying a full ledger in its order would hold up the event loop.
         lines: list[LedgerLine] = list(dict.values(passes.ledger))
         async for line in paced(lines):
@@ -100,12 +115,18 @@ class PeopleTally:
                 continue
             if not line.day:
                 self._undated_until_ms = max(self._undated_until_ms, line.at_ms)
+                if line.carried:
+                    self._evicted_until_ms = max(self._evicted_until_ms, line.at_ms)
             elif line.day in days and line.space_id in self._spans:
                 is_named = line.day >= first_named_days[line.space_id]
                 person = person_key(line.user_id) if is_named else NO_PERSON
                 self.by_person[person].charged[line.key.unit] -= line.amount
-                if line.kind == "refunded" and not self._has_date(line.reverses):
-                    self._charged_since_ms = 0  # The booking may have left the spans, so its age is unknown.
+                if line.kind == "spent":
+                    key = line.space_id, person, line.day
+                    self._first_charges_ms[key] = min(line.at_ms, self._first_charges_ms.get(key, line.at_ms))
+                elif not self._has_date(line.reverses):
+                    since_ms = 0  # The booking may have left the spans, so its age is unknown.
+        self.charges_incomplete = self._undated_until_ms >= since_ms
 
     def _has_date(self, line_number: int) -> bool:
         line = self._state.passes.ledger.get(line_number)
