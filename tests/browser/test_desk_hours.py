@@ -5,13 +5,16 @@ from __future__ import annotations
 from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
-from tests.browser.booking import open_day
+from tests.browser.booking import bar, open_day, repeat_until, set_hours
 from tests.browser.owners import MONDAY, booked, called, own_screen
-from tests.browser.pages import assert_accessible, row_action
+from tests.browser.pages import accept_dates, assert_accessible, row_action
 from tests.browser.test_admin import show
 from tests.browser.test_admin_maintenance import page as page
 from tests.browser.test_desk_plans import desk, submit
 from tests.browser.test_passes import require_passes
+
+# A plan of `sell_hours` renews a second later, at midnight in the westernmost space.
+BEFORE_RENEWAL = "2026-12-21T23:59:59-05:00"
 
 
 async def sell_hours(node, plan=0):
@@ -103,6 +106,52 @@ async def test_member_is_asked_before_she_loses_last_months_hours(node, open_pag
     await expect(dialog).to_contain_text("for 2 of these bookings")
     await dialog.get_by_role("button", name="Cancel anyway").click()
     await expect(page.locator("[data-booking]").first).to_contain_text("11")
+
+
+async def cancel_after_renewal(node, page, button, warning):
+    """Renew Alice's plan under the open page, and check that the button warns and cancels only once she agrees."""
+    await expect(button).to_be_visible()
+    node.replica.advance(1)
+    alice = (await node.tokens("alice"))["access_token"]
+    await expect(page.locator(".passes-left")).to_contain_text("Renews on 22 January")
+
+    async def confirmed():
+        return (await good(await node.get("/api/v1/bookings?when=upcoming&status=confirmed", alice)))["items"]
+
+    before = await confirmed()
+    dialog = page.locator("dialog[open]")
+    await button.click()
+    await expect(dialog).to_contain_text(warning)
+    await dialog.get_by_role("button", name="Keep").click()
+    await button.click()
+    await expect(dialog).to_contain_text(warning)
+    assert await confirmed() == before != []
+    await dialog.locator("button.danger").click()
+    await expect(button).to_have_count(0)
+    assert await confirmed() == []
+
+
+async def test_undo_in_the_week_warns_of_hours_that_expired_since_booking(node, open_page):
+    alice = await sell_hours(node, plan=40)
+    for date in range(14, 19):  # A regular customer gets the week.
+        await booked(node, alice, "A2", f"2026-12-{date}", 9, slots=4)
+    node.replica.set_clock(BEFORE_RENEWAL)
+    page = await own_screen(node, open_page, "book", device="phone")
+    day = page.locator(".week-day[data-date='2026-12-23']")
+    await day.get_by_role("button", name="Book Desk A2").click()
+    await cancel_after_renewal(node, page, day.get_by_role("button", name="Undo"), "You lose 4 h")
+
+
+async def test_cancel_all_of_a_new_series_warns_of_hours_that_expired_since_booking(node, open_page):
+    await sell_hours(node, plan=40)
+    node.replica.set_clock(BEFORE_RENEWAL)
+    page = await own_screen(node, open_page, "book?space=hq&date=2026-12-23")
+    await set_hours(page, "10:00", "12:00")
+    await repeat_until(page, "2027-01-06")
+    await bar(page).get_by_role("button", name="Book").click()
+    await accept_dates(page)
+    cancel_all = bar(page).get_by_role("button", name="Cancel all")
+    await cancel_after_renewal(node, page, cancel_all, "for 3 of these bookings")
 
 
 async def test_new_group_policy_copies_the_switch_and_unusable_days_are_named(node, page):
