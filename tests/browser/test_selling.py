@@ -6,7 +6,7 @@ from tests.api.test_admin_spaces import HQ, good
 from tests.api.test_front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
-from tests.browser.owners import MONDAY, booked, called, own_screen
+from tests.browser.owners import MONDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible
 from tests.browser.test_admin import show
 from tests.browser.test_admin_maintenance import page
@@ -109,6 +109,17 @@ async def test_walk_in_just_before_the_hour_does_not_pay_for_the_hour_that_ends(
     page = await sale_to_alice(node, open_page)
     await expect(page.locator("dialog .book-summary")).to_contain_text("15:00–16:00")
     await expect(page.locator("dialog [name=amount]")).to_have_value("1")
+
+
+async def test_nothing_is_sold_for_a_slot_that_ended_while_the_dialog_was_open(node, open_page):
+    node.replica.set_clock(f"{MONDAY}T21:59:58+03:00")
+    alice = await sell_hours(node)
+    page = await sale_to_alice(node, open_page)
+    node.replica.advance(2)
+    await set_clock(page, node)
+    await submit(page)
+    await expect(page.locator("dialog")).to_contain_text("This time has already started")
+    assert (await good(await node.get("/api/v1/me/passes", alice)))["balances"] == []
 
 
 async def test_member_without_hours_reads_how_to_reach_the_front_desk(node, open_page):
