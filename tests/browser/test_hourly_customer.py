@@ -271,3 +271,13 @@ async def test_ten_minutes_before_closing_only_the_rest_of_the_day_is_offered(no
     await expect(bar(page)).to_contain_text("Starts right away and checks you in. We close at 22:00.")
     await bar(page).get_by_role("button", name="Sit here now").tap()
     await expect(bar(page)).to_contain_text("Booked: Desk A1 · 21:00–22:00")
+
+
+async def test_only_slot_of_a_day_is_not_called_the_whole_day_once_it_runs(node, open_page):
+    node.replica.set_clock(f"{MONDAY}T19:50:00+03:00")
+    await add_annex(node, slot_minutes=720)
+    page = await at_home(node, open_page, "annex", MONDAY, device="phone")
+    durations = page.locator(".time-lengths label:visible")
+    await expect(durations).to_have_text(["Rest of the day"])
+    await page.get_by_role("radio", name="24 November").check()
+    await expect(durations).to_have_text(["Whole day"])

@@ -193,11 +193,12 @@ const nameOfSlots = (day, slots) => durationName(slots * day.space.slot_minutes)
 
 /** Return the usual durations, the whole day and the space's named parts of the day, as far as they fit in `most` slots. */
 function durationsOf(day, earliest, most) {
-  const wholeDay = { ...WHOLE_DAY, name: translate(earliest > 0 ? "book.rest-of-day" : "book.whole-day") };
+  const isLastRunning = earliest === day.running && earliest === day.slots.length - 1;
+  const hasBegun = earliest > 0 || isLastRunning;
+  const wholeDay = { ...WHOLE_DAY, name: translate(hasBegun ? "book.rest-of-day" : "book.whole-day") };
   const parts = [wholeDay, ...day.space.day_parts]
     .map((part) => ({ ...part, hours: day.between(part.starts, part.ends, earliest) }))
     .filter(({ hours }) => hours && lengthOf(hours) <= most);
-  const isLastRunning = earliest === day.running && earliest === day.slots.length - 1;
   if (day.slots.length === 1 || isLastRunning) return parts;
   const lengths = new Set(USUAL_MINUTES.map((minutes) => Math.ceil(minutes / day.space.slot_minutes)));
   const usual = [...lengths].filter((slots) => slots <= most).slice(0, MAX_USUAL);
