@@ -7,6 +7,7 @@ import json
 import pytest
 
 from deskraft.demo import launcher
+from tests.client.conftest import node_in_thread
 from tests.client.fake import cluster, free_url, ok, problem, tokens
 from tests.client.test_cli import shell
 
@@ -41,7 +42,25 @@ def test_removed_node_has_no_row_under_healthy(shell, trio):
     result = shell("cluster", "status", "--check", DESKRAFT_SERVER=f"{removed},{trio[0].url}")
     assert result.exit_code == 0
     assert "no answer" not in result.stdout
-    assert f"No node is at {removed}" in result.stdout
+    assert f"No answer from {removed}" in result.stdout
+
+
+def test_silent_proxy_is_not_called_a_wrong_address(shell, trio):
+    result = shell("cluster", "status", DESKRAFT_SERVER=f"{free_url()},{trio[0].url}", COLUMNS="200")
+    assert "Unless that is your proxy, update DESKRAFT_SERVER" in result.stdout
+
+
+def test_alarm_of_the_node_that_answered_through_a_proxy_fails_the_check(shell, trio):
+    healthy = {"state": "healthy", "may_fail": 1, "summary": ""}
+    alarm = healthy | {"state": "inconsistent", "disagreement": "rows differ"}
+    trio[0].on("GET /api/v1/cluster/verdict", ok(alarm))
+    apis = [fake.url.removeprefix("http://") for fake in trio]
+    with node_in_thread() as proxy:
+        # The proxy sends the first request to n1, and the second to another node.
+        proxy.on("GET /api/v1/cluster", ok(cluster("n1", apis)))
+        proxy.on("GET /api/v1/cluster/verdict", ok(healthy))
+        result = shell("cluster", "status", "--check", "--json", DESKRAFT_SERVER=proxy.url)
+    assert (result.exit_code, json.loads(result.stdout)["state"]) == (1, "inconsistent")
 
 
 def test_status_names_the_gap_in_time_and_the_remedy(shell, trio):

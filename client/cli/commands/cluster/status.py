@@ -59,7 +59,8 @@ class Report(NamedTuple):
                 notes.append(Text(self._next_step(survey)))
         if outsiders:
             urls = ", ".join(view.server for view in outsiders)
-            notes.append(Text(f"No node is at {urls}: update {context.SERVER_ENV} or --server.", style="dim"))
+            advice = f"Unless that is your proxy, update {context.SERVER_ENV} or --server."
+            notes.append(Text(f"No answer from {urls}. {advice}", style="dim"))
         headline = Text(self.verdict.summary, style=_STYLES.get(self.verdict.state, "bold red"))
         return Group(headline, render.nodes_table(nodes), *notes)
 

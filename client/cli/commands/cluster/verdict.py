@@ -63,5 +63,7 @@ async def ask_verdicts(client: Client, views: Sequence[NodeView]) -> list[Verdic
         except DeskraftError:  # Nodes before 0.8.0 have no verdict.
             return None
 
-    answers = await asyncio.gather(*(ask(view.server) for view in views if view.answer is not None))
+    # A view may have come through a proxy, which sends the next request to another node. So the node's own URL is asked too.
+    silent = {view.server for view in views if view.answer is None}
+    answers = await asyncio.gather(*(ask(server) for server in client.servers if server not in silent))
     return [answer for answer in answers if answer is not None]
