@@ -391,3 +391,4 @@ async def test_terminal_without_hold_does_not_prompt_for_a_list_that_0_7_applied
     assert (result.exit_code, blocked(node)) == (0, ["ida"]), result.output
     assert "--answer same-ida-" in result.output
     assert "--answer same-max-" in result.output
+    assert "with --hold in a terminal" in result.output

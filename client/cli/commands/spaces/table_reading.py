@@ -226,7 +226,7 @@ def summary(found: ImportView, *, of_people: bool = False) -> list[str]:
         messages.append(f"{skipped}.")
     if held := found.skipped_by_reason.get("held"):
         messages.append(
-            f"Held among them: {held}. Correct these rows, or run this command in a terminal to answer."
+            f"Held among them: {held}. Correct these rows, or run this command with --hold in a terminal to answer."
         )
     if any(row.reason == "past" for row in found.preview):
         messages.append("To import past bookings too, add --history.")
