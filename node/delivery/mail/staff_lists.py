@@ -39,8 +39,8 @@ _WORDS: dict[Language, _Words] = {
         "reset a password, and a leaver among them keeps access. The import's own report says whether the other rows applied.",
         line="Line {line}",
         accounts="(account: {logins})",
-        how_to_answer="To answer, log in with deskraft login and run the scheduled import's command in a terminal. You can also import "
-        "the file on the page, which does not save answers for later lists. You will not be reminded of these rows.",
+        how_to_answer="To answer, log in with deskraft login and run the scheduled import's command with --hold in a terminal. "
+        "You can also import the file on the page, which does not save answers for later lists. You will not be reminded of these rows.",
         open_import="Open the import",
         advice_subject="How to get into your account",
         in_doubt="We cannot send a password reset link here until an administrator confirms whose address this is. "
@@ -57,8 +57,9 @@ _WORDS: dict[Language, _Words] = {
         "пароля, а уволенные среди них сохранят доступ. Загружены ли остальные строки, сказано в отчёте импорта.",
         line="Строка {line}",
         accounts="(аккаунт: {logins})",
-        how_to_answer="Чтобы ответить, войдите командой deskraft login и выполните в терминале команду регулярного импорта. Можно и "
-        "загрузить файл на странице, но она не сохраняет ответы для следующих списков. Напоминаний об этих строках не будет.",
+        how_to_answer="Чтобы ответить, войдите командой deskraft login и выполните в терминале команду регулярного импорта с --hold. "
+        "Можно и загрузить файл на странице, но она не сохраняет ответы для следующих списков. "
+        "Напоминаний об этих строках не будет.",
         open_import="Открыть импорт",
         advice_subject="Как войти в аккаунт",
         in_doubt="Мы не можем отправить сюда ссылку для сброса пароля, пока администратор не подтвердит, чей это адрес. "
