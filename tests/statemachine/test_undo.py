@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 from msgspec.structs import fields, replace
 
-from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
+from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup, RemoveGroup
 from deskraft.statemachine.accounts.user_limits.model import SetLimits
 from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
@@ -246,6 +246,28 @@ def test_prepaid_day_that_two_bookings_share_is_not_doubled(cancelled):
     assert restore(office, "b1") == "ok"
     assert office.move(LATER, 1).ok
     assert restore(office, "b2") == "no-pass"
+
+
+def test_restored_day_of_a_deleted_group_and_a_prepaid_booking_charge_nobody():
+    office = upgraded(Office(passes_required=True))
+    send(office, PutGroup("team", "Team", new=True))
+    send(office, ChangeGroup("team", ("ann",), ()))
+    send(office, AdjustPasses((Adjustment("grant", AccountKey("", "team", "day"), Lot(1)),)))
+    office.booked("b1", "A1")
+    assert send(office, RemoveGroup("team")) == "ok"
+    grant(office, Lot(1))
+    assert office.cancel("b1").ok
+    assert restore(office) == "ok"
+    prepaid = BookFor("ann", "", "", office.booking("b2", "A2"))
+    assert send(office, ImportBookings((prepaid,), paid=True)) == "ok"
+    passes = office.state.passes
+    assert passes.accounts[ANNS_DAYS].balance == 1
+    assert violations(office.state) == []
+
+    payment = passes.payments["b2"]
+    planted = replace(payment.paid[0], account_number=passes.accounts[ANNS_DAYS].number)
+    passes.put_payment(replace(payment, paid=(planted,)))
+    assert violations(office.state) == ["b2 pays again for a desk day"]
 
 
 def test_many_cancellations_evict_only_their_users_own_records(monkeypatch):

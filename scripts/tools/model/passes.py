@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from deskraft.statemachine.booking.bookings.model import LIVE
-from deskraft.statemachine.booking.passes.model import AccountKey, Paid, Payment
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, AccountKey, Paid, Payment
 from deskraft.statemachine.state import State
 
 
@@ -30,11 +30,9 @@ def violations(state: State) -> list[str]:
         if any(0 < paid.lot.valid_until < paid.day for paid in payment.paid):
             found.append(f"{booking_id} has paid with a pass that is not valid on that date")
         for paid in payment.paid:
-            is_first = paid.key.unit != "day" or (payment.user_id, paid.space_id, paid.day) not in days
-            if (
-                paid.key.unit == "day"
-                and days.setdefault((payment.user_id, paid.space_id, paid.day), paid) != paid
-            ):
+            desk_day = payment.user_id, paid.space_id, paid.day
+            is_first = paid.key.unit != "day" or desk_day not in days
+            if paid.key.unit == "day" and _is_second_charge(days.setdefault(desk_day, paid), paid):
                 found.append(f"{booking_id} pays again for a desk day")
             account = passes.accounts.get(paid.key)
             if is_first and account is not None and account.number == paid.account_number:
@@ -50,6 +48,11 @@ def violations(state: State) -> list[str]:
         if account.spent < held[key] or (has_all and account.spent != held[key]):
             found.append(f"{key} has spent {account.spent}, and bookings hold {held[key]}")
     return found
+
+
+def _is_second_charge(first: Paid, other: Paid) -> bool:
+    """Return whether two passes for one desk day are two charges. They are none if neither belongs to an account."""
+    return first != other and {first.account_number, other.account_number} != {PAID_ELSEWHERE}
 
 
 def _is_paid(payment: Payment) -> bool:
