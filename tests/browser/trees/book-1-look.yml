@@ -196,6 +196,5 @@
   - region "Your selection":
     - heading "Desk A1 · 09:00–10:00" [level=2]
     - paragraph: Tuesday 24 November · 1 h · Коворкинг
-    - button "Repeat"
     - button "Book"
 - status

@@ -196,24 +196,23 @@
   - region "Your selection":
     - heading "Desk A1 · 10:00–11:00" [level=2]
     - paragraph: Tuesday 24 November · 1 h · Коворкинг
-    - button "Repeat"
     - button "Book"
-    - button "Clear"
 - status
-- dialog "Log in":
+- dialog "Create an account":
   - banner:
-    - heading "Log in" [level=2]
+    - heading "Create an account" [level=2]
     - button "Close"
   - text: Коворкинг
-  - paragraph: Log in to finish booking.
-  - text: Username or email
-  - textbox "Username or email" [required]
-  - text: Password
-  - textbox "Password" [required]
+  - paragraph: Create an account to finish booking.
+  - text: Username
+  - textbox "Username" [required]
+  - text: Choose a password
+  - textbox "Choose a password" [required]
+  - paragraph: At least 8 characters.
   - checkbox "Show password"
-  - text: Show password
+  - text: Show password Full name (optional)
+  - textbox "Full name (optional)"
   - checkbox "Keep me logged in" [checked]
   - text: Keep me logged in
-  - button "Log in"
-  - button "Create an account"
-  - button "Forgot your password?"
+  - button "Register"
+  - button "I already have an account"

@@ -25,7 +25,6 @@
   - 'button "Account: alice"': alice
 - main:
   - heading "History" [level=1]
-  - button "Download CSV"
   - group: Filters
   - group:
     - text: "Future dates: 2"
@@ -48,4 +47,5 @@
           - strong: Desk A2
           - text: Коворкинг confirmed
   - group: Calendar subscription
+  - button "Download CSV"
 - status
