@@ -1,4 +1,4 @@
-# Three nodes on one machine, without TLS: for trying Deskraft. In this folder:
+# Three nodes on one machine, without TLS: for trying Deskraft. With Compose 2 or newer, in this folder:
 #   export DESKRAFT_ADMIN_PASSWORD='a long pass phrase'   # for the first start only
 #   docker compose run --build --rm init                  # once: builds the image, makes the secret, shows the recovery key
 #   docker compose up --detach --wait                     # then open http://127.0.0.1:8001
