@@ -36,6 +36,7 @@ PASSWORD = "a pass phrase for the demo"
 WITHOUT_EXEC = """
 import gc, os, signal, subprocess, sys, traceback
 from deskraft.console import main
+from deskraft.node.runtime import logs
 
 class Popen(subprocess.Popen):
     def __init__(self, command, *, env, preexec_fn, **options):
@@ -51,10 +52,12 @@ class Popen(subprocess.Popen):
             try:
                 main(command[3:], prog_name="deskraft")
             except SystemExit as ended:
-                os._exit(ended.code)
+                status = ended.code
             except BaseException:
                 traceback.print_exc()
-                os._exit(1)
+                status = 1
+            logs.drain()
+            os._exit(status)
 
         super().__init__(command, env=env, preexec_fn=run_node, **options)
 
