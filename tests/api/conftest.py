@@ -239,5 +239,4 @@ async def serving(replica: FakeReplica, request_seconds: float) -> AsyncIterator
         async with TestClient(_Server(app, replica)) as client:
             yield Node(client, replica)
     finally:
-        if "archive" in vars(replica) and (closed := replica.archive.close()):
-            closed.result()
+        replica.close_archive()

@@ -106,6 +106,11 @@ class FakeReplica:
     def archive(self) -> ArchiveReader:
         return ArchiveReader(self.disk, self.disk.path, self.damage.append)
 
+    def close_archive(self) -> None:
+        """Close the archive's index, if a request has opened it."""
+        if "archive" in vars(self) and (closed := self.archive.close()):
+            closed.result()
+
     def members_without_segment(self, segment: int) -> set[str]:
         return self.without_segment if any(each.segment == segment for each in self.damage) else set()
 

@@ -141,8 +141,11 @@ async def serving(replica: FakeReplica, config: Config, port: int) -> AsyncItera
     """Serve the API and the page of a bootstrapped replica."""
     server = _Server(build_app(replica, SECRET, config, "n1", password_cost=CHEAP), replica)
     server.port = port
-    async with TestClient(server) as client:
-        yield Node(client, replica)
+    try:
+        async with TestClient(server) as client:
+            yield Node(client, replica)
+    finally:
+        replica.close_archive()
 
 
 @pytest_asyncio.fixture(loop_scope="session")

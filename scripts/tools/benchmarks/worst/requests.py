@@ -91,6 +91,7 @@ async def _send_all(
                 selector.work = Work()
     finally:
         await server.cleanup()
+        fake.close_archive()
     return found
 
 
