@@ -63,7 +63,7 @@ async def ask_verdicts(client: Client, views: Sequence[NodeView]) -> list[Verdic
         except DeskraftError:  # Nodes before 0.8.0 have no verdict.
             return None
 
-    # A view may have come through a proxy, which sends the next request to another node. So the node's own URL is asked too.
+    # A proxy may send each request to a different node, so every node is also asked at its own URL.
     silent = {view.server for view in views if view.answer is None}
     answers = await asyncio.gather(*(ask(server) for server in client.servers if server not in silent))
     return [answer for answer in answers if answer is not None]
