@@ -181,9 +181,4 @@ async def fake_node(tls: ssl.SSLContext | None = None) -> AsyncIterator[FakeNode
     try:
         yield node
     finally:
-        # Python 3.11 leaks a connection accepted in the loop iteration just before the server closes: `Server._attach` fails
-        # its assertion after the transport has taken the socket. So stop accepting first, and yield once to let the accepted
-        # sockets attach.
-        asyncio.get_running_loop().remove_reader(listening.fileno())
-        await asyncio.sleep(0)
         await runner.cleanup()
