@@ -78,10 +78,13 @@ class HangDetector:
 
     async def close(self) -> None:
         """Stop probing and close the probes' connections."""
-        await _cancel(node.monitor for node in self._nodes.values() if node.monitor is not None)
-        if self._session is not None:
-            await self._session.close()
+        try:
+            await _cancel(node.monitor for node in self._nodes.values() if node.monitor is not None)
+        finally:
+            session = self._session
             self._session = None
+            if session is not None:
+                await session.close()
 
     @asynccontextmanager
     async def watching(self, url: str) -> AsyncIterator[None]:

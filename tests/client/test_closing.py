@@ -1,0 +1,50 @@
+"""The client closes its HTTP sessions, also if the closing task is cancelled."""
+
+from __future__ import annotations
+
+import asyncio
+
+import aiohttp
+import pytest
+
+from deskraft.client._async_client import Client
+from tests.client.fake import SPACE, fake_node, ok
+from tests.node.test_member import until
+
+
+@pytest.fixture
+def sessions(monkeypatch: pytest.MonkeyPatch) -> list[aiohttp.ClientSession]:
+    """Return a list that receives every new HTTP session."""
+    created = []
+    create = aiohttp.ClientSession
+
+    def recording(**options):
+        created.append(create(**options))
+        return created[-1]
+
+    monkeypatch.setattr(aiohttp, "ClientSession", recording)
+    return created
+
+
+@pytest.mark.usefixtures("skipped_waits")
+@pytest.mark.parametrize("iterations", range(1, 12))
+async def test_close_cancelled_at_any_step_leaves_no_session_open(
+    sessions: list[aiohttp.ClientSession], iterations: int
+) -> None:
+    async with fake_node() as first, fake_node() as second:
+        for node in (first, second):
+            node.on("GET /api/v1/spaces/hq", ok(SPACE))
+        client = Client([first.url, second.url])
+        await client.space("hq")
+        first.silent = second.silent = True
+        call = asyncio.create_task(client.space("hq"))
+        await until(lambda: len(sessions) == 2, "the probes open their own session")
+        call.cancel()
+
+        closing = asyncio.create_task(client.close())
+        for _ in range(iterations):
+            await asyncio.sleep(0)
+        closing.cancel()
+        await asyncio.gather(call, closing, return_exceptions=True)
+
+        assert [session.closed for session in sessions] == [True, True]
