@@ -84,6 +84,37 @@ async def test_new_hire_gets_a_replaced_address_and_its_earlier_holder_the_new_o
     await confirms(node, token, NEW)
 
 
+@pytest.mark.parametrize("is_unblocked_first", [False, True])
+@pytest.mark.parametrize("hold", [False, True])
+async def test_old_sheet_does_not_give_a_leaver_an_address_that_a_colleague_has_yet_to_confirm(
+    node, hold, is_unblocked_first
+):
+    await night(node, row(), row(2, "Max Horn", MAX))
+    token = await joins(node, "ida")
+    await night(node, row(address=MAX))
+    if is_unblocked_first:
+        await administer(node, "max", "unblock")
+    view = await send(node, "people", f"Employee ID,Name,Email\n2,Max Horn,{MAX}", hold=hold)
+    if not is_unblocked_first:
+        await administer(node, "max", "unblock")
+    assert await reset_goes_to(node, MAX) is None
+    assert ("email-taken", MAX) in warned(view)
+    await confirms(node, token, MAX)
+    assert await log_in(node, MAX) == "ida"
+
+
+@pytest.mark.parametrize(
+    ("idas_row", "choices"),
+    [("", ["new"]), (row(address=MAX), []), (row(address=NEW, status="Terminated"), [])],
+)
+async def test_unconfirmed_address_passes_on_when_the_list_takes_it_back(node, idas_row, choices):
+    await night(node, row())
+    await joins(node, "ida")
+    await night(node, row(address=NEW))
+    await answered(node, HEAD + OTHERS + row(2, "Max Horn", NEW) + idas_row, *choices, sync=True)
+    assert await reset_goes_to(node, NEW) == "horn"
+
+
 async def test_owner_can_prove_a_replaced_address_again(node):
     await night(node, row())
     token = await joins(node, "ida")
