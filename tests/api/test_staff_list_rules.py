@@ -84,14 +84,18 @@ async def test_new_hire_gets_a_replaced_address_and_its_earlier_holder_the_new_o
     await confirms(node, token, NEW)
 
 
+@pytest.mark.parametrize("own_address", ["", NEW])
 @pytest.mark.parametrize("is_unblocked_first", [False, True])
 @pytest.mark.parametrize("hold", [False, True])
-async def test_old_sheet_does_not_give_a_leaver_an_address_that_a_colleague_has_yet_to_confirm(
-    node, hold, is_unblocked_first
+async def test_old_sheet_does_not_give_a_leaver_the_unused_address_of_a_colleague(
+    node, hold, is_unblocked_first, own_address
 ):
     await night(node, row(), row(2, "Max Horn", MAX))
     token = await joins(node, "ida")
     await night(node, row(address=MAX))
+    if own_address:
+        await node.put(NOTIFICATIONS, {"address": own_address, "language": "en"}, token)
+        await confirms(node, token, own_address)
     if is_unblocked_first:
         await administer(node, "max", "unblock")
     view = await send(node, "people", f"Employee ID,Name,Email\n2,Max Horn,{MAX}", hold=hold)
@@ -99,15 +103,13 @@ async def test_old_sheet_does_not_give_a_leaver_an_address_that_a_colleague_has_
         await administer(node, "max", "unblock")
     assert await reset_goes_to(node, MAX) is None
     assert ("email-taken", MAX) in warned(view)
-    await confirms(node, token, MAX)
-    assert await log_in(node, MAX) == "ida"
 
 
 @pytest.mark.parametrize(
     ("idas_row", "choices"),
     [("", ["new"]), (row(address=MAX), []), (row(address=NEW, status="Terminated"), [])],
 )
-async def test_unconfirmed_address_passes_on_when_the_list_takes_it_back(node, idas_row, choices):
+async def test_unused_address_passes_on_when_the_list_takes_it_back(node, idas_row, choices):
     await night(node, row())
     await joins(node, "ida")
     await night(node, row(address=NEW))

@@ -98,6 +98,10 @@ class AccountIndex:
         users = map(self._state.accounts.users.__getitem__, self._find("id", id_key(identity.employee_id)))
         return sorted(users, key=attrgetter("created_at_ms"))[::-1]
 
+    def listed_without_holding(self, address: str) -> Iterator[User]:
+        """Return the accounts that a list gave this address, but whose emails do not go there."""
+        return filter(None, map(self._state.accounts.users.get, self._find("address", address.lower())))
+
     def held_under_id(self, identity: Identity) -> Iterator[User]:
         """Return the accounts that a held row with this row's stable id may mean."""
         user_ids = self._find("held", id_digest_in(identity.key))

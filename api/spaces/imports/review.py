@@ -312,7 +312,12 @@ class Review:
         staff = self._staff
         self._account(await staff.holding.hold_dependants(table, staff.people), [])
         changes = Changes(
-            self._replica.state, options, staff.people, self._new_groups, staff.matcher.succeeded_ids
+            self._replica.state,
+            options,
+            staff.people,
+            self._new_groups,
+            staff.matcher.succeeded_ids,
+            staff.index,
         )
         # The person of a row with an error, or of a held row, is not missing.
         expected_ids = []
