@@ -87,7 +87,7 @@ async def test_new_hire_gets_a_replaced_address_and_its_earlier_holder_the_new_o
 @pytest.mark.parametrize("own_address", ["", NEW])
 @pytest.mark.parametrize("is_unblocked_first", [False, True])
 @pytest.mark.parametrize("hold", [False, True])
-async def test_old_sheet_does_not_give_a_leaver_the_unused_address_of_a_colleague(
+async def test_old_sheet_does_not_give_a_leaver_an_address_that_is_listed_for_a_colleague(
     node, hold, is_unblocked_first, own_address
 ):
     await night(node, row(), row(2, "Max Horn", MAX))
@@ -109,11 +109,12 @@ async def test_old_sheet_does_not_give_a_leaver_the_unused_address_of_a_colleagu
     ("idas_row", "choices"),
     [("", ["new"]), (row(address=MAX), []), (row(address=NEW, status="Terminated"), [])],
 )
-async def test_unused_address_passes_on_when_the_list_takes_it_back(node, idas_row, choices):
+@pytest.mark.parametrize("sync", [False, True])
+async def test_list_can_move_an_unconfirmed_address_to_a_new_hire(node, sync, idas_row, choices):
     await night(node, row())
     await joins(node, "ida")
     await night(node, row(address=NEW))
-    await answered(node, HEAD + OTHERS + row(2, "Max Horn", NEW) + idas_row, *choices, sync=True)
+    await answered(node, HEAD + OTHERS + row(2, "Max Horn", NEW) + idas_row, *choices, sync=sync)
     assert await reset_goes_to(node, NEW) == "horn"
 
 
