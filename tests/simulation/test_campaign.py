@@ -246,6 +246,22 @@ def test_campaign_with_an_open_violation_or_without_requests_does_not_pass() -> 
     assert idle.failure().startswith("NOT JUDGED")
 
 
+@pytest.mark.parametrize(
+    ("argv", "progress"),
+    [
+        ([], "  1/4 seeds, 0.50 simulated hours, 0 violations, 1:30 left\n"),
+        (["--until-interrupted"], "  1 seeds, 0.50 simulated hours, 0 violations\n"),
+    ],
+)
+def test_progress_estimates_the_time_left_only_if_every_seed_will_run(
+    argv, progress, monkeypatch, capsys
+) -> None:
+    monkeypatch.setattr(campaign, "time", SimpleNamespace(monotonic=iter([0.0, 30.0]).__next__))
+    running = campaign.Campaign(campaign._arguments(argv), records.Record())
+    running.take(Result(Job(1, 3), 1800.0, 1.0, "", 10, 5), jobs=4)
+    assert capsys.readouterr().out == progress
+
+
 def test_interrupted_campaign_is_saved_and_resumed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

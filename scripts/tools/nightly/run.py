@@ -133,10 +133,9 @@ def _end(process: subprocess.Popen[str]) -> None:
 
 def _simulation(part: Part, given: Time) -> None:
     record = given.folder / "simulation.json"
-    words = ["--first", str(given.seed), "--seeds", str(SEEDS), "--record", str(record)]
-    status = _run(
-        part, given, "scripts.tools.simulator.campaign", *words, "--report", str(given.folder / "worlds")
-    )
+    seed_range = ["--first", str(given.seed), "--seeds", str(SEEDS), "--until-interrupted"]
+    outputs = ["--record", str(record), "--report", str(given.folder / "worlds")]
+    status = _run(part, given, "scripts.tools.simulator.campaign", *seed_range, *outputs)
     found = records.load(record)
     part.summary = f"{found.count} seeds, {found.simulated_hours:.2f} simulated hours, {sum(found.faults.values())} faults"
     part.findings += [

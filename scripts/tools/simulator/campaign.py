@@ -98,6 +98,8 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         action="store_true",
         help="with one seed: describe and draw the run, even if it passes",
     )
+    # The nightly run asks for more seeds than it has time for, so their number says nothing about its end.
+    parser.add_argument("--until-interrupted", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args(argv)
     if arguments.seeds < 1 or arguments.jobs < 1:
         parser.error("--seeds and --jobs take a number from 1")
@@ -188,11 +190,15 @@ class Campaign:
             self._saved_at = now
         if now - self._reported_at > PROGRESS_SECONDS or done == jobs:
             self._reported_at = now
-            left = (now - self._began) / done * (jobs - done)
-            _log_progress(
-                f"  {done}/{jobs} seeds, {self.total.simulated_hours:.2f} simulated hours, "
-                f"{len(self.failed)} violations, {int(left) // 60}:{int(left) % 60:02d} left"
-            )
+            _log_progress(self._progress(jobs, now - self._began))
+
+    def _progress(self, jobs: int, elapsed_seconds: float) -> str:
+        done = self.total.count
+        totals = f"{self.total.simulated_hours:.2f} simulated hours, {len(self.failed)} violations"
+        if self._arguments.until_interrupted:
+            return f"  {done} seeds, {totals}"
+        minutes, seconds = divmod(int(elapsed_seconds / done * (jobs - done)), 60)
+        return f"  {done}/{jobs} seeds, {totals}, {minutes}:{seconds:02d} left"
 
     def save(self) -> None:
         """Write the results so far to the record file, if there is one."""
