@@ -99,6 +99,21 @@ async def test_newcomers_in_a_large_space_are_offered_different_plain_desks(offi
     assert not {offer["seat_id"] for offer in offers} & {seat["id"] for seat in seats[:80]}
 
 
+async def test_newcomers_stay_spread_as_the_space_fills(office: Office) -> None:
+    """Twelve members read their offers at once and then book, round after round, until 60 of 64 desks are taken."""
+    await change_seats(office, add=[{"id": f"S{number}", "label": f"S{number}"} for number in range(60)])
+    tokens = [await office.node.user(f"new{number}") for number in range(12)]
+    taken: set[str] = set()
+    rounds = 0
+    while len(taken) < 60:
+        offers = {(await day_of(office, 2, token=token))["offer"]["seat_id"] for token in tokens}
+        for seat_id in offers:
+            await office.book(2, 8, seat_id, token=office.admin, slots=14)
+        taken |= offers
+        rounds += 1
+    assert rounds <= 15  # If all were offered the same desk of the second half, this would take over 28.
+
+
 async def test_newcomers_in_a_small_office_are_spread_and_none_gets_the_booth(office: Office) -> None:
     desks = [{"id": f"S{number}", "label": f"S{number}"} for number in range(16)]
     await change_seats(office, add=desks, change=[{"id": "A1", "x": 0, "y": 0, "width": 180, "height": 180}])

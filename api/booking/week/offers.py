@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import date, timedelta
+from itertools import count
+from math import gcd
 from zlib import crc32
 
 from msgspec.structs import replace
@@ -32,7 +34,7 @@ from deskraft.statemachine.state import State
 from deskraft.wire.spaces import SlotRefusalView
 from deskraft.wire.week import DeskOfferView, WantedTimeView, WeekDayView
 
-# With more desks than these, the search for any free desk starts at a place in the better half that depends on the member.
+# With more desks than these, the search for any free desk has an order that depends on the member.
 # Otherwise newcomers would all be offered one desk.
 FEW_DESKS = 4
 # A space that opens before this hour is open at night. It offers WORKING_DAY by default, instead of its whole day.
@@ -188,9 +190,25 @@ class Offers:
         if anchor := usual_id or next(iter(favourites), ""):
             yield from ((seat_id, "nearest") for seat_id in self.orders.neighbours(state, space, anchor))
         desks = self.orders.ordinary_desks(state, space)
-        first = crc32(self.purpose.user_id.encode()) % (len(desks) // 2) if len(desks) > FEW_DESKS else 0
-        yield from ((seat_id, "free") for seat_id in desks[first:] + desks[:first])
+        yield from ((seat_id, "free") for seat_id in _own_order(desks, self.purpose.user_id))
         ordinary = set(desks)
         yield from (
             (seat_id, "free") for seat_id in self.orders.of(state, space, "") if seat_id not in ordinary
         )
+
+
+def _own_order(desks: list[str], user_id: str) -> Iterator[str]:
+    """Yield the better half of the desks and then the rest, each in an order of the member's own.
+
+    Members differ in their step as well as their start, so their searches do not all end at the first desk after the taken ones.
+    """
+    if len(desks) <= FEW_DESKS:
+        yield from desks
+        return
+    middle = len(desks) // 2
+    for half in (desks[:middle], desks[middle:]):
+        size = len(half)
+        rest, start = divmod(crc32(user_id.encode()), size)
+        # A step that has no common divisor with the size visits every desk.
+        step = next(step for step in count(rest % size) if gcd(step, size) == 1)
+        yield from (half[(start + step * number) % size] for number in range(size))
