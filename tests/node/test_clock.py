@@ -63,6 +63,25 @@ def test_gap_to_log_time_is_measured_only_against_a_majority_of_clocks():
     assert clock.behind_ms(EPOCH_MS - DAY_MS) == 0
 
 
+@pytest.mark.parametrize("peers", [("n2", "n3"), ("n2", "n3", "n4", "n5")])
+def test_cut_off_node_keeps_the_majoritys_time_instead_of_its_own_fast_clock(peers):
+    """Its own clock would make it refuse every valid token as expired."""
+    seconds = 0.0
+    clock = ClusterClock(
+        "n1", ["n1", *peers], lambda: seconds, lambda: EPOCH_MS + int(seconds * 1000) + DAY_MS
+    )
+    clock.refresh()
+    assert clock.now_ms() == EPOCH_MS + DAY_MS  # It knows no other clock yet.
+    for peer_id in peers:
+        clock.note(peer_id, EPOCH_MS)
+    seconds = 60.0
+    clock.refresh()
+    assert (clock.knows_majority(), clock.now_ms()) == (False, EPOCH_MS + 60_000)
+    for peer_id in peers:
+        clock.note(peer_id, EPOCH_MS + 70_000)
+    assert clock.now_ms() == EPOCH_MS + 70_000
+
+
 def test_cluster_resumes_after_long_shutdown() -> None:
     """Members cannot measure their downtime, so a clock jump below `MAX_LEAP_DAYS` is accepted."""
     table = Table()
@@ -225,7 +244,9 @@ def test_silent_peer_clock_is_ignored_once_its_last_sample_is_stale() -> None:
     assert (clocks.clock.knows_majority(), clocks.error_ms) == (True, -500)
     clocks.now += 0.125
     clocks.clock.refresh()
-    assert (clocks.clock.knows_majority(), clocks.error_ms) == (False, 0)
+    assert not clocks.clock.knows_majority()
+    clocks.heartbeat(2, -900)
+    assert clocks.error_ms == -900  # With the stale sample, the median would be -500.
 
 
 def test_peer_clock_estimate_uses_least_delayed_recent_heartbeat() -> None:
