@@ -12,6 +12,7 @@ from tests.browser.test_admin import show
 from tests.browser.test_admin_maintenance import page as page
 from tests.browser.test_desk_plans import desk, submit
 from tests.browser.test_passes import require_passes
+from tests.browser.test_strict_space import expect_move_without_undo
 
 # A plan of `sell_hours` renews a second later, at midnight in the westernmost space.
 BEFORE_RENEWAL = "2026-12-21T23:59:59-05:00"
@@ -140,6 +141,20 @@ async def test_undo_in_the_week_warns_of_hours_that_expired_since_booking(node, 
     day = page.locator(".week-day[data-date='2026-12-23']")
     await day.get_by_role("button", name="Book Desk A2").click()
     await cancel_after_renewal(node, page, day.get_by_role("button", name="Undo"), "You lose 4 h")
+
+
+async def test_move_that_loses_expired_hours_offers_no_undo(node, open_page):
+    """Undo would pay for the lost hour again, from the new month's hours."""
+    alice = await sell_hours(node, plan=40)
+    await booked(node, alice, "A2", "2026-12-23", 14, slots=2)
+    node.replica.set_clock("2026-12-22T09:00:00+03:00")
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await row_action(page.locator("[data-booking]"), "move")
+    dialog = page.get_by_role("dialog")
+    await dialog.get_by_role("radio", name="1 h").check()
+    await expect(dialog).to_contain_text("You lose 1 h")
+    await dialog.get_by_role("button", name="Move", exact=True).tap()
+    await expect_move_without_undo(page)
 
 
 async def test_cancel_all_of_a_new_series_warns_of_hours_that_expired_since_booking(node, open_page):

@@ -196,6 +196,17 @@ async def test_request_past_the_deadline_is_final_only_once_approved(node, open_
     await expect(page.locator(".toast.ok")).to_contain_text("Desk A1")
 
 
+async def test_undo_restores_a_booking_that_was_cancelled_on_its_ticket(node, open_page):
+    alice = await node.user()
+    page = await own_screen(node, open_page, f"book?date={MONDAY}", device="phone")
+    await bar(page).locator(".main").tap()
+    await bar(page).get_by_role("button", name="Cancel booking").tap()
+    async with page.expect_response("**/restore"):
+        await page.locator(".toast").get_by_role("button", name="Undo").tap()
+    (booking,) = (await good(await node.get(BOOKINGS, alice)))["items"]
+    assert booking["status"] == "confirmed"
+
+
 async def test_visitor_is_told_that_her_desk_was_taken_while_she_logged_in(node, open_page):
     alice = await node.user()
     page = await at_home(node, open_page, "hq", MONDAY, device="phone")

@@ -40,6 +40,21 @@ async def test_move_past_the_deadline_asks_first_and_offers_no_undo(node, open_p
     await expect_move_without_undo(page)
 
 
+@pytest.mark.parametrize(
+    ("date", "terms"),
+    [(MONDAY, "Can be cancelled until it is approved"), ("2026-11-27", "23 Nov")],
+)
+async def test_requested_move_states_the_earlier_of_its_two_deadlines(node, open_page, date, terms):
+    alice = await node.user()
+    booking = await booked(node, alice, "A1", TUESDAY, 10)
+    await set_policy(node, cancel_cutoff_minutes=DAY_MINUTES, approval_minutes=60)
+    await called(
+        node, alice, f"/api/v1/bookings/{booking['id']}/move", {"starts_at": f"{date}T10:00:00+03:00"}
+    )
+    page = await own_screen(node, open_page, "mine", device="phone")
+    await expect(page.locator("[data-booking]")).to_contain_text(terms)
+
+
 async def test_move_out_of_the_notice_period_offers_no_undo(node, open_page):
     await booked(node, await node.user(), "A1", MONDAY, 10)
     await set_policy(node, notice_minutes=DAY_MINUTES)

@@ -24,7 +24,7 @@ import {
 const WORST_FIRST = ["past", "mine", "closed", "taken", "reserved"];
 // In a space that stays open overnight, the day's view extends to this time of the next morning.
 const NIGHT_ENDS = "08:00";
-const USUAL_START = "09:00";
+export const USUAL_START = "09:00";
 const USUAL_MINUTES = 60;
 const TOO_SOON = "too-late-to-book";
 // The notice period also binds the slots that a booking gains after its own.

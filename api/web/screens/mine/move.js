@@ -72,7 +72,10 @@ export function openMove(booking, done, series = null) {
   const onUnaffordable = () => {
     form.confirm.disabled = true;
   };
-  form.cost = costLine(booking.space_id, { onUnaffordable });
+  const onCost = (cost) => {
+    form.losesPasses = Boolean(cost?.expired);
+  };
+  form.cost = costLine(booking.space_id, { onCost, onUnaffordable });
   form.summary = summaryLines(form.cost);
   const content = el(
     "div",
@@ -245,7 +248,8 @@ async function move(form) {
       { seat_id: place.seat_id, starts_at: place.starts_at, slots: place.slots },
       { etag: `"${booking.revision}"` },
     );
-    const isUndoable = slotsOf(booking) > 0 && mayMoveBack(body, booking);
+    // Undo is a second move, which would charge again for the passes that have expired.
+    const isUndoable = slotsOf(booking) > 0 && !form.losesPasses && mayMoveBack(body, booking);
     const actions = isUndoable ? [undoOfMove(booking, body, done)] : [];
     if (form.series && !roomOf(booking))
       actions.push({

@@ -47,12 +47,18 @@ export function deadlineText(deadline, startsAt = "", { isRequest = false } = {}
   return translate("terms.cancelBy", { day: dayName(deadline, "weekday"), time: timeName(deadline) });
 }
 
-/** A request has no deadline of its own, so state the one that its approval will bring. */
-function requestDeadlineText(request) {
+/** Return the deadline that the approval of a request will bring, or "" if there is none. */
+function deadlineOnApproval(request) {
   const minutes = policyAt(request)?.cancel_cutoff_minutes;
-  if (!minutes) return "";
-  const deadline = later(request.starts_at, -minutes, request.timezone);
-  return deadlineText(deadline, request.starts_at, { isRequest: true });
+  return minutes ? later(request.starts_at, -minutes, request.timezone) : "";
+}
+
+/** A new request has no deadline until it is approved. A requested change has its approved place's, and the earlier counts. */
+function bookingDeadlineText(booking) {
+  const { cancel_by: present, starts_at: startsAt } = booking;
+  const coming = booking.status === "requested" && mayCancel(booking) ? deadlineOnApproval(booking) : "";
+  const isEarlier = coming && (!present || Date.parse(coming) < Date.parse(present));
+  return isEarlier ? deadlineText(coming, startsAt, { isRequest: true }) : deadlineText(present, startsAt);
 }
 
 /** Return the texts that state a booking's cost and deadline, if it has any. Neither concerns an attendee. */
@@ -60,11 +66,7 @@ export function termsOf(booking) {
   if (booking.organiser) return [];
   const { paid } = booking;
   const cost = paid && translate("terms.paid", { amount: amountText(paid.amount, paid.unit) });
-  const isRequest = booking.status === "requested" && !booking.approved_place;
-  const deadline = isRequest
-    ? requestDeadlineText(booking)
-    : deadlineText(booking.cancel_by, booking.starts_at);
-  return [cost, deadline].filter(Boolean);
+  return [cost, bookingDeadlineText(booking)].filter(Boolean);
 }
 
 /**
