@@ -174,11 +174,12 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
             stays_free.add(holder)
             holder = originals[holder]
     # A booking from before passes were required has no refund, and an undo gives it back free of charge.
+    # Passes may have become required between the cancellation and the undo.
     returns_free_until_ms: dict[str, int] = {}
     for index, _, event in state.feed.after((0, 0), len(state.feed)):
         if isinstance(event, SpaceRevised):
             is_required[event.space.id] = event.rules.policy.passes_required
-        elif isinstance(event, BookingCancelled) and is_required.get(event.booking.space_id):
+        elif isinstance(event, BookingCancelled):
             if (event.booking.id, event.at_ms) not in refunds:
                 returns_free_until_ms[event.booking.id] = event.at_ms + EXACT_UNDO_MS
         elif isinstance(event, SeatBooked) and is_required.get(event.booking.space_id):
