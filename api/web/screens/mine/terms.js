@@ -53,7 +53,7 @@ function deadlineOnApproval(request) {
   return minutes ? later(request.starts_at, -minutes, request.timezone) : "";
 }
 
-/** A new request has no deadline until it is approved. A requested change has its approved place's, and the earlier counts. */
+/** State a booking's deadline. If a pending approval will bring one, state that instead, unless the present one is earlier. */
 function bookingDeadlineText(booking) {
   const { cancel_by: present, starts_at: startsAt } = booking;
   const coming = booking.status === "requested" && mayCancel(booking) ? deadlineOnApproval(booking) : "";
