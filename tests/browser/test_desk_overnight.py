@@ -7,7 +7,7 @@ import pytest
 from tests.api.test_front_desk import BOOKINGS
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
-from tests.browser.owners import MONDAY, TUESDAY, called, own_screen
+from tests.browser.owners import MONDAY, booked, TUESDAY, called, own_screen
 from tests.browser.test_all_day import office_with_admin_alice
 
 
@@ -45,6 +45,23 @@ async def test_new_booking_replaces_a_suggested_desk_that_is_taken_meanwhile(nod
     await expect(dialog.locator(f"[name=seat] [value={suggested}]")).to_have_count(0)
     await dialog.get_by_role("button", name="Book", exact=True).click()
     await expect(page.locator("[data-booking]", has_text="Vera")).to_contain_text("12:00–13:00")
+
+
+async def test_new_booking_replaces_a_refused_desk_without_live_events(node, open_page):
+    office = await office_with_admin_alice(node)
+    page = await own_screen(node, open_page, f"desk?space=hq&as=list&date={MONDAY}")
+    await page.route("**/api/v1/events?*", lambda _: None)
+    await page.reload()
+    await expect(page.locator(".desk > .empty")).to_be_visible()
+    await page.get_by_role("button", name="New booking").click()
+    dialog = page.get_by_role("dialog")
+    await dialog.locator("[name=who]").fill("Vera")
+    await start_chip(dialog, "12:00").check()
+    suggested = await dialog.locator("[name=seat]").input_value()
+    await booked(node, office.bob, suggested, MONDAY, 12, 1)
+    await dialog.get_by_role("button", name="Book", exact=True).click()
+    await expect(dialog).to_contain_text("Someone else has just booked it")
+    await expect(dialog.locator(f"[name=seat] [value={suggested}]")).to_have_count(0)
 
 
 async def test_new_booking_on_a_later_day_suggests_the_morning(node, open_page):

@@ -57,7 +57,12 @@ async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_pa
     page = await sale_to_alice(node, open_page)
     await page.locator("dialog [name=seat]").select_option("A1")
     await page.locator("dialog [name=amount]").fill("10")
-    await booked(node, await node.admin(), "A1", MONDAY, 8, 1)
+
+    async def take_first(route):
+        await booked(node, await node.admin(), "A1", MONDAY, 8, 1)
+        await route.fallback()
+
+    await page.route("**/api/v1/bookings", take_first, times=1)
     await submit(page)
     await expect(page.locator("[data-sold]")).to_contain_text("Sold to alice")
     await expect(page.locator("dialog")).to_contain_text("Someone else has just booked it")
@@ -66,6 +71,24 @@ async def test_pack_is_sold_once_although_the_first_desk_was_taken(node, open_pa
     await expect(page.locator("dialog")).to_have_count(0)
     assert await balance_of(node, alice) == (10, 9, None)
     assert await places(node, alice) == [("A2", "confirmed")]
+
+
+async def test_nothing_is_sold_for_a_chosen_desk_that_is_taken_meanwhile(node, open_page):
+    await sell_hours(node)
+    page = await sale_to_alice(node, open_page)
+    await page.locator("dialog [name=seat]").select_option("A1")
+    await booked(node, await node.admin(), "A1", MONDAY, 8, 1)
+    await expect(page.locator("dialog [name=seat]")).to_have_value("")
+    await expect(page.get_by_role("button", name="Sell and book")).to_be_disabled()
+
+
+async def test_nothing_is_sold_for_a_chosen_desk_that_goes_out_of_service_meanwhile(node, open_page):
+    await sell_hours(node)
+    page = await sale_to_alice(node, open_page)
+    await page.locator("dialog [name=seat]").select_option("A1")
+    outage = {"starts_at": f"{MONDAY}T08:00:00+03:00", "ends_at": f"{MONDAY}T18:00:00+03:00"}
+    await good(await node.patch(f"{HQ}/seats/A1", {"outages": [outage]}, await node.admin()))
+    await expect(page.get_by_role("button", name="Sell and book")).to_be_disabled()
 
 
 async def test_second_plan_is_not_sold_and_the_offer_follows_the_balance(node, open_page):
