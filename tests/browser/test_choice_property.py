@@ -243,7 +243,7 @@ class Walk:
         await self.check_stored(seat, start, end)
         await self.move((start, end - start))
         await bar(self.page).get_by_role("button", name="Cancel booking").tap()
-        await self.page.locator(".toast", has_text="Cancelled").get_by_role("button").tap()
+        await self.page.locator(".toast", has_text="Cancelled").get_by_role("button", name="Close").tap()
         self.start, self.minutes, self.desk = start, end - start, ("", "")
 
     async def move(self, booked):
