@@ -7,7 +7,7 @@ import pytest
 from tests.api.test_front_desk import BOOKINGS
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
-from tests.browser.owners import MONDAY, booked, TUESDAY, called, own_screen
+from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.test_all_day import office_with_admin_alice
 
 
