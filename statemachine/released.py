@@ -10,4 +10,5 @@ RELEASED: dict[int, str] = {
     5: "e7768f83935f42ac",
     6: "cad08be6b9fcd29b",
     7: "02eb299e95cf77a1",
+    8: "57973e67d986f195",
 }
