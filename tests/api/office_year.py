@@ -22,7 +22,7 @@ from deskraft.statemachine.accounts.users.rules import is_blocked
 from deskraft.statemachine.delivery.notifications.model import NotificationsSet
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.spaces.imports.updates import listing_of
-from tests.api.test_registration import sends_mail
+from tests.api.support.registration import sends_mail
 
 API = "/api/v1"
 FIRST_NAMES = ("Anna", "Axel", "Ben", "Cora", "Ida", "Max")

@@ -10,36 +10,12 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
+from tests.api.support.admin_spaces import ALL, AT_TEN, DAY, HQ, book, good, slots, space
 
-ALL = "/api/v1/admin/spaces"
-HQ = ALL + "/hq"
-DAY = "2026-11-23"  # This date is a Monday.
-AT_TEN = {"space_id": "hq", "seat_id": "A1", "starts_at": f"{DAY}T10:00:00+03:00"}
 ROOF = {
     "id": "roof", "name": "Roof", "timezone": "Europe/Berlin", "opens": "09:00", "closes": "18:00", "slot_minutes": 60,
     "seats": [{"id": "R1"}, {"id": "R2", "label": "By the rail"}],
 }  # fmt: skip
-
-
-async def slots(node: Node, day: str = DAY, space: str = "hq", more: str = "") -> dict[str, list[str]]:
-    """Return the slot states of each seat on the given day, keyed by seat id."""
-    answer = await node.get(f"/api/v1/spaces/{space}/availability?date={day}{more}")
-    assert answer.status == 200, await answer.text()
-    return {seat["id"]: seat["slots"] for seat in (await answer.json())["seats"]}
-
-
-async def book(node: Node, token: str, **change: Any) -> Any:
-    return await node.post("/api/v1/bookings", {**AT_TEN, **change}, token)
-
-
-async def good(answer: Any, status: int = 200) -> dict[str, Any]:
-    assert answer.status == status, await answer.text()
-    body: dict[str, Any] = await answer.json()
-    return body
-
-
-async def space(node: Node, space_id: str = "hq") -> dict[str, Any]:
-    return await good(await node.get(f"/api/v1/spaces/{space_id}"))
 
 
 async def test_created_space_can_be_booked(node: Node) -> None:

@@ -24,7 +24,7 @@ from deskraft.api.core.transport.aiohttp_server import ApiRunner
 from deskraft.node.archive.fair_queue import CALLER
 from tests.api.conftest import CONFIG, SECRET, Node
 from tests.api.fake_replica import FakeReplica
-from tests.node.test_member import until
+from tests.node.support.member import until
 
 ROOT = Path(__file__).parents[2]
 GET = b"GET /livez HTTP/1.1\r\nHost: n\r\n%s\r\n"

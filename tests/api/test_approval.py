@@ -2,23 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 from deskraft.api.booking import approval
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.api.support.approval import REQUESTS, SPACE, require_approval
+from tests.api.support.front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
 
-SPACE = "/api/v1/admin/spaces/hq"
-REQUESTS = "/api/v1/spaces/hq/requests"
 AVAILABILITY = "/api/v1/spaces/hq/availability?date=2026-12-01"
-
-
-async def require_approval(node: Node, **rules: Any) -> None:
-    """Apply `rules` to the space; by default, require staff approval of bookings within one day."""
-    answer = await node.patch(SPACE, rules or {"policy": {"approval_minutes": 1440}}, await node.admin())
-    assert answer.status == 200, await answer.text()
 
 
 async def test_staff_can_list_and_approve_booking_request(node: Node) -> None:

@@ -25,8 +25,8 @@ from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import restore
 from tests.api.conftest import PASSWORD, Node, bootstrap_cluster, serving
 from tests.api.fake_replica import FakeReplica
-from tests.api.test_archive import small_and_uncached
-from tests.api.test_front_desk import BOOKINGS
+from tests.api.support.archive import small_and_uncached
+from tests.api.support.front_desk import BOOKINGS
 
 __all__ = ["small_and_uncached"]
 

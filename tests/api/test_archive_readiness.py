@@ -3,7 +3,7 @@
 from deskraft.node.archive import reader
 from deskraft.node.archive.segments import name_of
 from tests.api.conftest import expect_problem
-from tests.api.test_archive import past, request_seconds, small_and_uncached
+from tests.api.support.archive import past, request_seconds, small_and_uncached
 
 __all__ = ["past", "request_seconds", "small_and_uncached"]
 

@@ -13,10 +13,10 @@ from deskraft.statemachine.delivery.notifications.model import Notifications
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.servers.mail_server import mail_server
 from tests.api.conftest import SECRET, Node, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_calendars import events, opened
-from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
-from tests.node.transports.test_mail import ALL, SINK
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.calendars import events, opened
+from tests.api.support.front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.node.transports.support.mail import ALL, SINK
 
 ASSIGNMENTS = "/api/v1/spaces/hq/assignments"
 TUESDAY, WEDNESDAY = "2026-12-01", "2026-12-02"

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_passes import GROUPS, Office
-from tests.api.test_passes import office as office
-from tests.api.test_week import day_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.passes import GROUPS, Office
+from tests.api.support.passes import office as office
+from tests.api.support.week import day_of
 
 CUTOFF = {"passes_required": False, "cancel_cutoff_minutes": 120}
 

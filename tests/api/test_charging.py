@@ -10,29 +10,14 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.passes import store
-from tests.api import test_passes
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, a_clerk
-from tests.api.test_passes import PASSES, Office
-from tests.api.test_people import erase
+from tests.api.support.admin_spaces import HQ
+from tests.api.support.charging import DAY_MINUTES, ROOM, change, close, with_rooms
+from tests.api.support.front_desk import BOOKINGS, a_clerk
+from tests.api.support.passes import PASSES, Office, office
+from tests.api.support.people import erase
 
-ROOM, DAY_MINUTES = "B1", 24 * 60
-office = test_passes.office
-
-
-async def change(office: Office, path: str, body: dict[str, Any], if_affected: str = "keep") -> None:
-    """Change the space or a seat, and confirm the change if it affects existing bookings."""
-    send = office.node.post if path == "/days" else office.node.patch
-    response = await send(HQ + path, body, office.admin)
-    if response.status == 409:
-        consent = {"affected_token": (await response.json())["affected"]["token"], "if_affected": if_affected}
-        response = await send(HQ + path, body | consent, office.admin)
-    await good(response)
-
-
-async def close(office: Office, days: int, if_affected: str = "keep") -> None:
-    await change(office, "/days", {"first": office.day(days)}, if_affected)
+__all__ = ["office"]
 
 
 async def outage(
@@ -42,13 +27,6 @@ async def outage(
     await change(
         office, f"/seats/{seat}", {"outages": [{"starts_at": starts_at, "ends_at": ends_at}]}, if_affected
     )
-
-
-async def with_rooms(office: Office, hours: int, *seats: str, **room_policy: int) -> None:
-    for seat in ROOM, *seats:
-        await change(office, f"/seats/{seat}", {"kind": "room", "capacity": 4})
-    await office.set(room_policy=room_policy)
-    await office.grant(hours, unit="room_hour")
 
 
 async def with_paid_zone(office: Office, *seats: str) -> None:

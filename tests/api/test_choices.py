@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import AT_TEN, HQ, good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import AT_TEN, HQ, good
+from tests.api.support.front_desk import id_of
 
 DAY = "2026-12-01"  # This date is a Tuesday.
 SUGGESTIONS = "/api/v1/suggestions"

@@ -13,7 +13,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.raft.membership import MemberEntry
 from deskraft.node.replica import UnavailableError
 from tests.api.conftest import SECRET, Node, expect_problem
-from tests.api.test_members import MEMBERS, N4, SNAPSHOT, TRANSFER
+from tests.api.support.members import MEMBERS, N4, SNAPSHOT, TRANSFER
 
 RELOAD = "/api/v1/cluster/reload"
 

@@ -5,31 +5,16 @@ Only users who have made their bookings visible can be followed or located.
 
 from __future__ import annotations
 
-from typing import Any
-
 from deskraft.node.delivery.localization import Reader
 from deskraft.node.delivery.mail.content import about
 from deskraft.statemachine.delivery.notifications.model import ColleagueBooked, RequestsWaiting
-from deskraft.statemachine.limits import BURST_MS
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_front_desk import a_clerk, booked, id_of
-from tests.api.test_who_is_in import show_to
+from tests.api.support.colleagues import good, heard
+from tests.api.support.front_desk import a_clerk, booked, id_of
+from tests.api.support.who_is_in import show_to
 
 COLLEAGUES, NOTIFICATIONS = "/api/v1/me/colleagues", "/api/v1/me/notifications"
 SEATS = "/api/v1/admin/spaces/hq/seats"
-
-
-async def good(answer: Any) -> Any:
-    assert answer.status == 200, await answer.text()
-    return await answer.json()
-
-
-async def heard(node: Node, token: str, kind: str) -> list[dict[str, Any]]:
-    """Advance past the notification batching delay, append a log entry to fire the timer, and return the user's events of this kind."""
-    node.replica.advance(BURST_MS / 1000 + 1)
-    await node.register(f"someone-{node.replica.applied_index}")
-    page = await good(await node.get(f"/api/v1/events?after=0&type=deskraft.user.{kind}", token))
-    return [each["data"] for each in page["items"]]
 
 
 async def test_only_visible_colleague_can_be_followed(node: Node) -> None:

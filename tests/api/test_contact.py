@@ -6,9 +6,9 @@ from deskraft.statemachine.spaces.spaces.model import CreateSpace
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import new_space
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, PLACE
-from tests.api.test_meetings import VERA, mails, meeting, office  # noqa: F401
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS, PLACE
+from tests.api.support.meetings import VERA, mails, meeting, office  # noqa: F401
 
 CONTACT = "<b>{x}</b> +7 495 000-00-00, desk@example.org, https://example.org/desk"
 

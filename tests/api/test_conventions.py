@@ -19,25 +19,12 @@ from deskraft.statemachine.store import idempotency
 from deskraft.wire.cluster import LiveView
 from tests.api.conftest import HOOK_URL, Node, expect_problem
 from tests.api.examples import example_of
-from tests.api.test_organisation import LOGO
+from tests.api.support.conventions import QUERIES, TAGGED
+from tests.api.support.organisation import LOGO
 
 BOOKINGS = "/api/v1/bookings"
 HQ = "/api/v1/admin/spaces/hq"
 AT_TEN = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00"}
-QUERIES = {
-    "/api/v1/spaces/{space_id}/availability": "?date=2026-12-01",
-    "/api/v1/spaces/{space_id}/day": "?date=2026-12-01",
-    "/api/v1/spaces/{space_id}/people": "?date=2026-12-01",
-    "/api/v1/spaces/{space_id}/seats/{seat_id}/day": "?date=2026-12-01",
-    "/api/v1/spaces/{space_id}/cost": "?seat_id=A1&starts_at=2026-12-01T07:00:00Z",
-    "/api/v1/suggestions": "?date=2026-12-01&time=10:00",
-    "/api/v1/rooms": "?date=2026-12-01&time=10:00",
-    "/api/v1/admin/reports/occupancy": "?space_id=hq&from=2026-12-01&to=2026-12-01",
-    "/api/v1/admin/reports/bookings": "?from=2026-12-01&to=2026-12-01",
-    "/api/v1/admin/reports/people": "?from=2026-12-01&to=2026-12-01",
-    "/api/v1/admin/export": "?what=people",
-}
-TAGGED = [call for call in API_ROUTES if call.tagged]
 
 
 async def ids_of(node: Node, admin: str) -> dict[str, str]:

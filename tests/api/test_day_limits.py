@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.api.test_admin_spaces import good
-from tests.api.test_week import office as office
+from tests.api.support.admin_spaces import good
+from tests.api.support.week import office as office
 
 
 def day_path(office, ahead, booking_path=""):

@@ -13,9 +13,10 @@ from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, L
 from deskraft.statemachine.spaces.spaces.model import Policy
 from deskraft.statemachine.versions import needed
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_passes import BOOKINGS, GROUPS, PASSES
-from tests.api.test_passes import office as office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.passes import GROUPS, PASSES
+from tests.api.support.passes import office as office
 
 
 async def switch(office, *, on=True):

@@ -10,9 +10,9 @@ from deskraft.client.doctor import Examined, Node, findings
 from deskraft.client.models import Diagnosis
 from deskraft.statemachine.delivery.sinks.model import Sink
 from deskraft.statemachine.delivery.sinks.undelivered import DeadLetter, PendingRetry
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_meeting_emails import team
-from tests.api.test_series_emails import BOB_AS_GUEST, set_list
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.meeting_emails import team
+from tests.api.support.series_emails import BOB_AS_GUEST, set_list
 
 __all__ = ["team"]
 

@@ -5,12 +5,11 @@ from deskraft.statemachine.accounts.registration.model import RegistrationRule, 
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import needed
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import good
-from tests.api.test_rooms import office
+from tests.api.support.admin_spaces import good
+from tests.api.support.directory import LISTING, SETTINGS
+from tests.api.support.rooms import office
 
 __all__ = ["office"]
-
-SETTINGS, LISTING = "/api/v1/admin/settings", "/api/v1/me/directory"
 
 
 async def search(office, text, token=None):

@@ -4,18 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.conftest import Node, expect_problem
 from tests.api.identity_provider import Visitor, identity_provider
-from tests.api.test_front_desk import DAY, a_clerk, booked, id_of
+from tests.api.support.display_names import register
+from tests.api.support.front_desk import DAY, a_clerk, booked, id_of
 
 OWN = "/api/v1/me/display-name"
 INVITATIONS = "/api/v1/admin/invitations"
-
-
-async def register(node: Node, login: str, **more):
-    answer = await node.post("/api/v1/auth/register", {"login": login, "password": PASSWORD, **more})
-    assert answer.status == 201, await answer.text()
-    return (await node.tokens(login))["access_token"]
 
 
 async def read(node: Node, path: str, token: str):

@@ -17,11 +17,11 @@ from deskraft.api.app import SERVICES
 from deskraft.console import main
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.api import test_passkeys as passkeys
 from tests.api.conftest import PASSWORD, SECRET_LINE, Node, expect_problem
 from tests.api.examples import example_of
 from tests.api.identity_provider import Visitor, identity_provider
-from tests.api.test_factors import (
+from tests.api.support import passkeys
+from tests.api.support.factors import (
     AUTH,
     ME,
     USERS,

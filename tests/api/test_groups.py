@@ -10,22 +10,11 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import AT_TEN, DAY, HQ, book, good, slots, space
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import AT_TEN, DAY, HQ, book, good, slots, space
+from tests.api.support.front_desk import id_of
+from tests.api.support.groups import GROUPS, INITIAL_MEMBERS, kept
 
-GROUPS = "/api/v1/admin/groups"
-INITIAL_MEMBERS = {"id": "founders", "name": "Founders"}
 NAMES = [INITIAL_MEMBERS]
-
-
-async def kept(node: Node, **more: Any) -> str:
-    """Move seat A1 to the zone "attic", reserve that zone for the group "founders", and return the admin's token."""
-    admin = await node.admin()
-    await good(await node.post(GROUPS, INITIAL_MEMBERS, admin), 201)
-    await good(await node.patch(HQ + "/seats/A1", {"zone": "attic"}, admin))
-    rules = {"zone": "attic", "groups": ["founders"], **more}
-    await good(await node.patch(HQ, {"zone_rules": [rules]}, admin))
-    return admin
 
 
 async def test_admin_creates_renames_fills_and_deletes_group(node: Node) -> None:

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from deskraft.api.accounts.sessions.hand_over import BIND_MS, CHALLENGE_MS
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_browser import DAY_MS, NAME, SIGN_IN, cookies_of, page, renew, sign_in
+from tests.api.support.browser import DAY_MS, NAME, SIGN_IN, cookies_of, page, renew, sign_in
 
 OWN, THIEF = (ec.derive_private_key(number, ec.SECP256R1()) for number in (11, 13))
 

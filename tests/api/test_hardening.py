@@ -20,7 +20,7 @@ from deskraft.node.config.authentication import is_breached, take_authentication
 from deskraft.node.config.yaml_source import ConfigValueError
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.identity_provider import OIDC, Visitor, identity_provider
-from tests.api.test_factors import (
+from tests.api.support.factors import (
     AUTH,
     ME,
     POLICY,

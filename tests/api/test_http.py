@@ -42,7 +42,7 @@ from deskraft.node.replica import (
 from deskraft.statemachine.outcomes import Code
 from tests.api.conftest import CONFIG, PASSWORD, SECRET, Node, expect_problem
 from tests.api.fake_replica import FakeReplica
-from tests.api.test_site import WEB
+from tests.api.support.site import WEB
 
 BOOKINGS = "/api/v1/bookings"
 LOGIN = "/api/v1/auth/login"

@@ -4,28 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from tests.api.test_passes import BOOKINGS, PASSES, office  # noqa: F401
-from tests.api.test_table_files import CLOSURES, body_of, codes, stored
-from tests.api.test_table_reader import workbook
-from tests.api.test_tables import EXPORT, IMPORT, counts
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.import_ambiguities import questions, send
+from tests.api.support.passes import PASSES, office  # noqa: F401
+from tests.api.support.table_files import codes, stored
+from tests.api.support.table_reader import workbook
+from tests.api.support.tables import EXPORT, counts
 
 # ruff: noqa: F811 - the fixture `office` is imported
-
-
-async def send(node, what, table, *, dry=False, **more):
-    """Import the table and return the import report, or the `import-refused` problem body."""
-    path = {"closures": CLOSURES, "passes": PASSES + "/import"}.get(what, IMPORT)
-    body = body_of(table) | more | ({"what": what, "space_id": "hq"} if path == IMPORT else {})
-    if not hasattr(node, "importer"):
-        node.importer = await node.admin()
-    response = await node.post(path + "?dry_run=true" * dry, body, node.importer)
-    view = await response.json()
-    assert response.status == 200 or "lines" in view, view
-    return view.get("table", view)
-
-
-def questions(lines):
-    return [(line["question"], line["choices"]) for line in lines if line["question"]]
 
 
 async def new_seats(node, *names):

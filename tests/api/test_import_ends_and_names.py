@@ -6,9 +6,9 @@ from datetime import time, timedelta
 
 import pytest
 
-from tests.api.test_admin_spaces import good
-from tests.api.test_import_ambiguities import questions, send
-from tests.api.test_table_reader import workbook
+from tests.api.support.admin_spaces import good
+from tests.api.support.import_ambiguities import questions, send
+from tests.api.support.table_reader import workbook
 
 DAY = "2030-12-02"
 

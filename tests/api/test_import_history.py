@@ -4,12 +4,10 @@ import pytest
 
 from deskraft.api.spaces.imports import routes
 from deskraft.statemachine.protocol import encode_batch
-from deskraft.statemachine.state import restore
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import expect_problem
-from tests.api.test_table_files import body_of, stored, upload
-from tests.api.test_tables import EXPORT, IMPORT
+from tests.api.support.import_history import assert_valid, errors, tally
+from tests.api.support.table_files import body_of, stored, upload
+from tests.api.support.tables import EXPORT, IMPORT
 
 # The clock is at 2026-11-22 15:00 in Moscow. Slots are whole hours from 08:00.
 HEAD = "seat,starts,ends,who,note\n"
@@ -26,19 +24,6 @@ YEARS = (
 @pytest.fixture
 def request_seconds():
     return 30.0
-
-
-def tally(view):
-    return view["added"], view["unchanged"], view["skipped"]
-
-
-def errors(view):
-    return [(each["line"], each["code"]) for each in view["lines"]]
-
-
-def assert_valid(state):
-    assert complaints(state) == differences(state) == []
-    assert restore(state.freeze().chunks()).checksum() == state.checksum()
 
 
 def pass_days(node, days):

@@ -8,8 +8,8 @@ import pytest
 
 from deskraft.client._async_client import Client
 from deskraft.client.admin.table_files import ReadOptions
-from tests.api.test_import_ambiguities import questions, send
-from tests.api.test_staff_list import tally
+from tests.api.support.import_ambiguities import questions, send
+from tests.api.support.staff_list import tally
 
 WINGS = "Desk,Wing\n1,East\n2,East\n3,East\n1,West\n2,West\n"
 SEPARATE = {"same-name": "separate"}

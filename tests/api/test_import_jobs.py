@@ -1,17 +1,15 @@
 """Tests for import jobs: a large file is validated as a whole, applied in parts, and resumed without duplicates."""
 
 import asyncio
-import base64
 from collections import Counter
 from datetime import date, timedelta
 from itertools import count
 
 import pytest
-from msgspec import msgpack
 
 from deskraft.api.app import SERVICES
 from deskraft.api.spaces.imports import review
-from deskraft.api.spaces.imports.jobs import parsing, runner, worker
+from deskraft.api.spaces.imports.jobs import runner
 from deskraft.client._async_client import Client
 from deskraft.client.admin import import_jobs
 from deskraft.client.errors import Refused
@@ -19,61 +17,19 @@ from deskraft.node.replica import DiskFullError, OutcomeUnknownError
 from deskraft.statemachine.spaces.imports import rules
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from tests.api.conftest import expect_problem, serving
-from tests.api.test_import_history import assert_valid, errors, tally
-from tests.api.test_table_files import stored
-from tests.api.test_table_reader import workbook
+from tests.api.support.import_history import assert_valid, errors, tally
+from tests.api.support.import_jobs import JOBS, chunk, create, outcome, request_seconds, run, small
+from tests.api.support.table_files import stored
+from tests.api.support.table_reader import workbook
 
-JOBS = "/api/v1/admin/import-jobs"
+__all__ = ["request_seconds", "small"]
+
 HEAD = "seat,starts,ends,who\n"
-
-
-@pytest.fixture
-def request_seconds():
-    return 30.0
-
-
-@pytest.fixture
-def small(monkeypatch):
-    """Use parts of ten rows, and run the parser worker in-process instead of in a subprocess."""
-
-    async def parse(task, chunks, progress):
-        messages = []
-        worker.parse(task, b"".join(chunks), lambda each: messages.append(msgpack.encode(each)))
-        return parsing.collect(task, iter(messages).__next__, progress)
-
-    monkeypatch.setattr(parsing, "parse", parse)
-    monkeypatch.setattr(runner, "PART_ROWS", 10)
-    monkeypatch.setattr(runner, "_RETRY_SECONDS", 0)
 
 
 def daily(first, size, who="alice"):
     days = (date.fromisoformat(first) + timedelta(number) for number in range(size))
     return "".join(f"A1,{day} 10:00,{day} 12:00,{who}\n" for day in days)
-
-
-def chunk(offset, data):
-    return {"offset": offset, "data": base64.b64encode(data).decode()}
-
-
-async def create(node, token, data, what="bookings", **more):
-    answer = await node.post(JOBS, {"what": what, "size": len(data), "space_id": "hq", **more}, token)
-    assert answer.status == 201, await answer.text()
-    return answer.headers["Location"]
-
-
-async def outcome(node, token, path):
-    while True:
-        job = await (await node.get(path, token)).json()
-        if job["status"] not in ("reading", "checking", "importing"):
-            return job | {"path": path}
-        await asyncio.sleep(0.01)
-
-
-async def run(node, table, what="bookings", **more):
-    token, data = await node.admin(), table if isinstance(table, bytes) else table.encode()
-    path = await create(node, token, data, what, **more)
-    assert (await node.put(f"{path}/file", chunk(0, data), token)).status == 200
-    return await outcome(node, token, path)
 
 
 def before_part(node, monkeypatch, number, act):

@@ -9,7 +9,7 @@ import pytest
 
 from deskraft.api.spaces.imports.plans import Ledger
 from deskraft.api.spaces.imports.reader.vocabulary import HEADINGS
-from tests.api.test_import_ambiguities import send
+from tests.api.support.import_ambiguities import send
 
 # Each column has two cells: a valid value, and an alternative with a different meaning.
 TABLES = {

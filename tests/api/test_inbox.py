@@ -2,8 +2,8 @@
 
 from deskraft.api.delivery.notifications import inbox
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_rooms import office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.rooms import office
 
 __all__ = ["office"]
 

@@ -16,14 +16,14 @@ from deskraft.statemachine.accounts.revocation.model import Cause
 from deskraft.statemachine.accounts.revocation.rules import revoke_all
 from deskraft.statemachine.delivery.notifications.model import ColleagueBooked
 from tests.api.conftest import PASSWORD, Node, expect_problem
-from tests.api.test_admin_spaces import DAY, HQ, book, good
-from tests.api.test_colleagues import heard
-from tests.api.test_events import listen, pages
-from tests.api.test_factors import access_token, enrol, next_code
-from tests.api.test_front_desk import id_of
-from tests.api.test_groups import GROUPS, kept
-from tests.api.test_registration import INVITATIONS, REGISTER, options, set_to
-from tests.api.test_webhooks import HOOKS, allowing  # noqa: F401
+from tests.api.support.admin_spaces import DAY, HQ, book, good
+from tests.api.support.colleagues import heard
+from tests.api.support.events import listen, pages
+from tests.api.support.factors import access_token, enrol, next_code
+from tests.api.support.front_desk import id_of
+from tests.api.support.groups import GROUPS, kept
+from tests.api.support.registration import INVITATIONS, REGISTER, options, set_to
+from tests.api.support.webhooks import HOOKS, allowing  # noqa: F401
 
 KIOSKS, ME = "/api/v1/spaces/hq/kiosks", "/api/v1/me"
 

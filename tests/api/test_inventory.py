@@ -4,7 +4,7 @@ import pytest
 
 from deskraft.node.config.placeholder import placeholder_id
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import ALL, DAY, book, good, space
+from tests.api.support.admin_spaces import ALL, DAY, book, good, space
 
 NEVA = ALL + "/ofis-na-neve"
 NAMES = ["Стол 1", "Переговорная 1", "Б7", "В7", "A1"]

@@ -10,7 +10,6 @@ from unittest.mock import patch
 import jwt
 import pytest
 from joserfc import jwk
-from joserfc import jwt as jose
 from jwt.utils import base64url_decode
 
 from deskraft.api.app import SERVICES
@@ -28,6 +27,7 @@ from deskraft.node.storage.backup_secret import backup_keys_of, key_for
 from deskraft.node.storage.new_cluster import make_members
 from tests.api import conftest
 from tests.api.conftest import CONFIG, HOOK_URL, SECRET_LINE, Node, expect_problem
+from tests.api.support.keys import verified
 
 # RFC 9864 renames the EdDSA algorithm, but most libraries support only the name "EdDSA".
 pytestmark = pytest.mark.filterwarnings("ignore:EdDSA is deprecated")
@@ -53,10 +53,6 @@ async def statuses(node: Node, kind: str = "signing_keys") -> list[str]:
 
 async def key_set(node: Node) -> Any:
     return await (await node.get(JWKS)).json()
-
-
-def verified(token: str, keys: Any) -> dict[str, Any]:
-    return jose.decode(token, jwk.KeySet.import_key_set(keys), ["EdDSA"]).claims
 
 
 async def test_key_rotation_keeps_tokens_valid_and_verifiable_via_jwks(node: Node) -> None:

@@ -9,7 +9,7 @@ import segno
 
 from deskraft.api.spaces.qr_codes import MASK, qr_code
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_front_desk import a_clerk, booked
+from tests.api.support.front_desk import a_clerk, booked
 
 NOW = "/api/v1/spaces/hq/now"
 KIOSKS = "/api/v1/spaces/hq/kiosks"

@@ -11,7 +11,7 @@ import pytest
 from deskraft.api.app import SERVICES
 from deskraft.api.core.transport import large_responses
 from deskraft.statemachine.spaces.spaces.store import SpaceStore
-from tests.api.test_events import until
+from tests.api.support.events import until
 
 PATH = "/api/v1/spaces/hq/picture"
 PIXEL = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="

@@ -14,7 +14,7 @@ from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, closed_around
 from deskraft.statemachine.spaces.spaces.model import CLOSED, Hours, Timetable
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import AT_TEN, HQ, book, good
+from tests.api.support.admin_spaces import AT_TEN, HQ, book, good
 
 
 async def agreed(node: Node, path: str, change: dict[str, Any], fate: str = "cancel") -> dict[str, Any]:

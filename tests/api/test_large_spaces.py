@@ -14,10 +14,10 @@ from deskraft.api.spaces.spaces import availability, user_limits
 from deskraft.api.spaces.spaces.availability import BLOCK_SEATS, DayPage, DayPages
 from deskraft.node import seat_usage
 from tests.api.conftest import Node
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_groups import GROUPS, INITIAL_MEMBERS
-from tests.api.test_response_cache import services_of
-from tests.api.test_who_is_in import show_to
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.groups import GROUPS, INITIAL_MEMBERS
+from tests.api.support.response_cache import services_of
+from tests.api.support.who_is_in import show_to
 
 TODAY, DAY = "2026-11-22", "2026-11-24"  # The local time in the space is 15:00 on TODAY.
 SEATS = [f"S{number}" for number in range(3 * BLOCK_SEATS)]

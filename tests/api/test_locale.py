@@ -3,8 +3,8 @@
 from deskraft.statemachine.accounts.choices.model import SetLocale
 from deskraft.statemachine.versions import needed
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import good
+from tests.api.support.front_desk import id_of
 
 LOCALE, NOTIFICATIONS = "/api/v1/me/locale", "/api/v1/me/notifications"
 

@@ -14,10 +14,9 @@ from pathlib import Path
 
 import pytest
 
-import deskraft.api.static_site
 from deskraft.api.web_bundle import used_keys
+from tests.api.support.locales import WEB, Text, dictionary
 
-WEB = Path(deskraft.api.static_site.__file__).parent / "web"
 # The plural forms that each language needs for integers. Russian also has "other", for fractions.
 FORMS = {
     "ru": {"one", "few", "many"},
@@ -33,25 +32,9 @@ OWN = ("en", "ru")
 NAME = "language.name"
 MAX_MISSING = 0.05  # Contributors need not translate every new text; the page falls back to English.
 
-Text = str | dict[str, str]
 
 _PLACE = re.compile(r"\{(\w+)\}")
 _USED_KEY = re.compile(r'\b(translate|knows|t)\(\s*"([\w.-]+)"')
-
-
-def dictionary(language: str) -> dict[str, Text]:
-    """Load a language's translation file and assert that it has no duplicate keys."""
-
-    def once(pairs: list[tuple[str, Text]]) -> dict[str, Text]:
-        assert len(pairs) == len(dict(pairs)), [
-            key for key, _ in pairs if [each for each, _ in pairs].count(key) > 1
-        ]
-        return dict(pairs)
-
-    read: dict[str, Text] = json.loads(
-        (WEB / "locales" / f"{language}.json").read_text(encoding="utf-8"), object_pairs_hook=once
-    )
-    return read
 
 
 def scripts() -> Iterator[tuple[str, str]]:

@@ -25,7 +25,7 @@ from deskraft.node.transport.certificates import Certificates, trusting
 from scripts.tools.ports import free_port
 from tests.api.conftest import CONFIG, SECRET, bootstrap_cluster
 from tests.api.fake_replica import FakeReplica
-from tests.node.test_member import until
+from tests.node.support.member import until
 
 HERE = "127.0.0.1"
 DOWNLOAD = b"GET /openapi.json HTTP/1.1\r\nHost: x\r\n%s\r\n"

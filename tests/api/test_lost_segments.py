@@ -7,7 +7,7 @@ from deskraft.api.cluster import lost_segments as giving_up
 from deskraft.node.archive.segments import load, name_of
 from deskraft.statemachine.archive.rows import decode_facts
 from tests.api.conftest import expect_problem
-from tests.api.test_archive import DECEMBER, past, request_seconds, small_and_uncached
+from tests.api.support.archive import DECEMBER, past, request_seconds, small_and_uncached
 
 __all__ = ["past", "request_seconds", "small_and_uncached"]
 PATH = "/api/v1/cluster/archive/give-up"

@@ -1,29 +1,14 @@
 """Tests for the admin's "send test mail" route, against a real SMTP server."""
 
-import random
-from contextlib import asynccontextmanager
-
 import pytest
 
-from deskraft.api.app import SERVICES
 from deskraft.client._async_client import Client
-from deskraft.node.delivery.runner import OutboxRunner
-from deskraft.node.delivery.transports.mail import MailTransport
-from scripts.tools.servers.mail_server import mail_server
-from tests.api.conftest import PASSWORD, SECRET, expect_problem
-from tests.node.transports.test_smtp import smtp
+from tests.api.conftest import PASSWORD, expect_problem
+from tests.api.support.mail_check import with_mail_server
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 
 PATH, BODY = "/api/v1/admin/test-mail", {"address": "ada@example.org"}
-
-
-@asynccontextmanager
-async def with_mail_server(node):
-    async with mail_server() as server:
-        transports = {"mail": MailTransport("demo", smtp(server), SECRET)}
-        node.client.app[SERVICES].outbox = OutboxRunner(node.replica, transports, "demo", random.Random(1))
-        yield server
 
 
 async def test_sending_test_email_returns_smtp_server_reply(node):

@@ -5,160 +5,28 @@ Each email is applied to two calendars of its recipient: one built on an indepen
 
 import random
 import re
-from collections import Counter, defaultdict
-from datetime import UTC, datetime, timedelta
-from zoneinfo import ZoneInfo
+from collections import defaultdict
+from datetime import datetime, timedelta
 
 import pytest
 from msgspec.structs import replace
 
-from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.mail import itip
-from deskraft.node.delivery.transports import Delivered, Delivery
-from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.statemachine.accounts.choices.model import Device, OwnChoices
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
-from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.delivery.notifications.rules import devices_to_notify
 from deskraft.statemachine.limits import (
     INVITATION_BURST_PER_USER,
     MAX_ADDRESSES_PER_DAY,
     MAX_MEETING_REMINDERS_PER_USER,
 )
-from deskraft.statemachine.protocol import encode_batch
-from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.servers.calendar_client import CalendarClient
-from scripts.tools.servers.mail_server import mail_server
-from scripts.tools.servers.outlook_calendar import OutlookCalendar
-from tests.api.conftest import SECRET
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import BOOKINGS, id_of
-from tests.api.test_people import erase
-from tests.node.transports.test_mail import ALL, SINK
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.meeting_emails import ROOMS, team
+from tests.api.support.people import erase
+from tests.node.transports.support.mail import ALL
 
-SERIES, PAGE, ROOMS = "/api/v1/series", "https://desks.example.org", "/api/v1/admin/spaces/berlin"
-MEMBERS = ("alice", "bob", "carol", "dave")
-
-
-class Team:
-    """Test setup with four users who have confirmed email addresses, and two rooms in Berlin. Alice is the organiser."""
-
-    async def open(self, node, server):
-        self.node, self.server, self.state = node, server, node.replica.state
-        self.transport = MailTransport(
-            "demo", Smtp("127.0.0.1", server.port, "none", "desk@example.org", page_url=PAGE), SECRET
-        )
-        self.tokens = {name: await node.user(name) for name in MEMBERS} | {"admin": await node.admin()}
-        self.ids = {name: await id_of(node, self.tokens[name]) for name in MEMBERS}
-        for name, user_id in self.ids.items():
-            self.state.notifications.put_settings(
-                Notifications(user_id, f"{name}@example.org", "en", ALL, 0, True, 0, 0, "1.0")
-            )
-        for seat_id, capacity in (("D1", 80), ("D2", 4)):
-            await self.send(
-                "patch",
-                f"{ROOMS}/seats/{seat_id}",
-                {"kind": "room", "capacity": capacity, "label": seat_id},
-                "admin",
-            )
-        self.cursor, self.calendars, self.last = self.state.feed.last, defaultdict(CalendarClient), {}
-        self.outlooks = defaultdict(OutlookCalendar)
-        return self
-
-    def people(self, *names):
-        return [
-            {"user_id": self.ids[name]}
-            if name in self.ids
-            else {"name": name, "email": f"{name}@example.org"}
-            for name in names
-        ]
-
-    async def send(self, method, path, body=None, by="alice"):
-        response = await getattr(self.node, method)(path, body, self.tokens[by])
-        assert response.status < 300, await response.text()
-        return await response.json()
-
-    async def get(self, path, by="alice"):
-        return await good(await self.node.get(path, self.tokens[by]))
-
-    async def book(self, *names, start="2026-12-01T10:00", **more):
-        starts_at = datetime.fromisoformat(start).replace(tzinfo=ZoneInfo("Europe/Berlin")).isoformat()
-        body = {"space_id": "berlin", "seat_id": "D1", "starts_at": starts_at, "subject": "Budget"} | more
-        path = SERIES if "rrule" in more else BOOKINGS
-        return f"{path}/{(await self.send('post', path, body | {'attendees': self.people(*names)}))['id']}"
-
-    async def dates(self, series):
-        return [f"{BOOKINGS}/{item['id']}" for item in (await self.get(series))["items"]]
-
-    def fire_timers(self):
-        now_ms = self.node.replica.now_ms()
-        while (due_ms := self.state.due_ms) is not None and due_ms <= now_ms:
-            self.state.apply(self.state.index + 1, encode_batch(now_ms, []))
-            self.node.replica.receipts.note(self.state.index, self.state.digest)
-
-    async def wait(self, seconds, names=MEMBERS):
-        self.node.replica.advance(seconds)
-        self.tokens |= {name: (await self.node.tokens(name))["access_token"] for name in names}
-
-    async def mails(self):
-        """Deliver all pending mails and return the number of mails per recipient."""
-        self.fire_timers()
-        before, self.events = len(self.server.received), self.state.feed.after(self.cursor, 100_000)
-        for index, position, event in self.events:
-            self.cursor = index, position
-            if self.transport.wants(SINK, self.cursor, event, self.state):
-                delivery = Delivery(SINK, self.cursor, event, {}, 1, self.node.replica.now_ms(), self.state)
-                assert await self.transport.deliver(delivery) == Delivered()
-        names = [mail.recipient.partition("@")[0] for mail in self.server.received[before:]]
-        for name, mail in zip(names, self.server.received[before:], strict=True):
-            self.calendars[name].apply(mail)
-            self.outlooks[name].apply(mail)
-            self.last[name] = mail
-        return Counter(names)
-
-    async def check_calendars(self):
-        """Assert that each person's calendar has exactly the meetings for which the API lists that person.
-
-        An update leaves out archived dates, so the comparison begins after the last archived meeting.
-        """
-        expected = defaultdict(list)
-        items = (await self.get(f"{BOOKINGS}?limit=100"))["items"]
-        archived = [item["ends_at"] for item in items if item["id"] not in self.state.bookings.by_id]
-        since = max(map(datetime.fromisoformat, archived), default=datetime.fromtimestamp(0, UTC))
-        for item in items:
-            if (
-                item["status"] in ("confirmed", "completed")
-                and datetime.fromisoformat(item["ends_at"]) > since
-            ):
-                times = [datetime.fromisoformat(item[name]) for name in ("starts_at", "ends_at")]
-                coming = [
-                    person["name"]
-                    for person in item["attendees"]
-                    if person["status"] == "invited" and not person["email_withheld"]
-                ]
-                for name in ("alice", *coming):
-                    expected[name].append(
-                        (*times, f"{item['seat_id']} – {item['subject']}", f"Berlin, {item['seat_id']}")
-                    )
-        for name in {*expected, *self.calendars}:
-            for calendar in (self.calendars[name], self.outlooks[name]):
-                recent = [date for date in calendar.appointments if date.end > since]
-                assert recent == sorted(expected[name]), f"{name} in {type(calendar).__name__}"
-
-    async def step(self, *names):
-        """Deliver pending mails, then assert that each named person got exactly one and that all calendars are correct."""
-        assert await self.mails() == Counter(names)
-        await self.check_calendars()
-
-    def link(self, name):
-        return re.search(f"{PAGE}(/decline/\\S+)", self.last[name].body("plain"))[1]
-
-
-@pytest.fixture
-async def team(node):
-    async with mail_server() as server:
-        yield await Team().open(node, server)
-    assert differences(node.replica.state) == []
+__all__ = ["team"]
 
 
 @pytest.mark.system

@@ -7,11 +7,11 @@ import pytest
 
 from deskraft.api.spaces.imports import review
 from deskraft.statemachine.booking.rooms import quotas
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_import_jobs import request_seconds, run, small
-from tests.api.test_meetings import VERA, mails, office
-from tests.api.test_rooms import at
+from tests.api.support.admin_spaces import good
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.import_jobs import request_seconds, run, small
+from tests.api.support.meetings import VERA, mails, office
+from tests.api.support.rooms import at
 
 __all__ = ["mails", "office", "request_seconds", "small"]
 

@@ -8,69 +8,29 @@ from icalendar import Calendar
 
 from deskraft.api.delivery.calendars import icalendar
 from deskraft.api.spaces.spaces import admin
-from deskraft.node.config.delivery import Smtp
-from deskraft.node.delivery.transports import Delivery
-from deskraft.node.delivery.transports.mail import MailTransport
-from deskraft.statemachine.booking.rooms.model import InvitationDue
 from deskraft.statemachine.delivery.notifications.model import Notifications
 from deskraft.statemachine.limits import ERASED_MEETINGS_PER_ENTRY, MAX_ADDRESSES_PER_DAY
 from scripts.tools.model.snapshot_roundtrip import differences
-from scripts.tools.servers.mail_server import mail_server
-from tests.api.conftest import SECRET, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_calendars import opened
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_people import erase
-from tests.api.test_personal_invitations import ADA, import_people
-from tests.api.test_registration import sends_mail
-from tests.api.test_rooms import Office, at
-from tests.node.transports.test_mail import ALL, SINK
+from tests.api.conftest import expect_problem
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.calendars import opened
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.meetings import PAGE, VERA, mails, meeting, office, tick
+from tests.api.support.people import erase
+from tests.api.support.personal_invitations import ADA, import_people
+from tests.api.support.registration import sends_mail
+from tests.api.support.rooms import at
+from tests.node.transports.support.mail import ALL
 
-VERA = {"name": "Vera", "email": "vera@example.org"}
+__all__ = ["mails", "office"]
+
 SERIES = "/api/v1/series"
-PAGE = "https://desks.example.org"
-
-
-@pytest.fixture
-async def office(node):
-    yield await Office().open(node)
-    assert differences(node.replica.state) == []
-
-
-@pytest.fixture
-async def mails(office):
-    """Yield a function that delivers the invitations created since its last call and returns them by recipient."""
-    replica, seen = office.node.replica, [(0, 0)]
-    async with mail_server() as server:
-        smtp = Smtp("127.0.0.1", server.port, "none", "desk@example.org", page_url=PAGE)
-        transport = MailTransport("demo", smtp, SECRET)
-
-        async def deliver():
-            await tick(office)
-            state, before = replica.state, len(server.received)
-            for index, position, event in state.feed.after(seen[-1], 10_000):
-                seen.append(place := (index, position))
-                if isinstance(event, InvitationDue) and transport.wants(SINK, place, event, state):
-                    await transport.deliver(Delivery(SINK, place, event, {}, 1, replica.now_ms(), state))
-            return {each.recipient: each for each in server.received[before:]}
-
-        yield deliver
-
-
-async def tick(office):
-    """Commit an arbitrary log entry, which fires the timers that are due."""
-    await office.node.register(f"user{office.node.replica.applied_index}")
 
 
 def stored(office):
     state = office.node.replica.state
     kept = list(state.meetings.by_booking.values()), list(state.bookings.details.values())
     return msgspec.json.encode([kept, state.feed.after((0, 0), 10_000)]).decode()
-
-
-async def meeting(office, *where, **more):
-    attendees = [{"user_id": office.bob_id}, VERA]
-    return await office.book(*where, **{"subject": "Budget", "note": "tea", "attendees": attendees} | more)
 
 
 async def test_a_members_address_and_account_are_one_recipient(office, mails):

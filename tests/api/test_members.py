@@ -22,12 +22,9 @@ from deskraft.node.replica import (
 )
 from deskraft.statemachine.versions import VERSION
 from tests.api.conftest import Node, expect_problem
+from tests.api.support.members import MEMBERS, N4, SNAPSHOT, TRANSFER
 
-MEMBERS = "/api/v1/cluster/members"
-TRANSFER = "/api/v1/cluster/transfer"
-SNAPSHOT = "/api/v1/cluster/snapshot"
 UPGRADE = "/api/v1/cluster/upgrade"
-N4 = {"id": "n4", "raft": "127.0.0.1:7004", "api": "127.0.0.1:8004"}
 EVERY_CALL: list[tuple[str, str, Any]] = [
     ("POST", MEMBERS, N4),
     ("POST", f"{MEMBERS}/n2/promote", None),

@@ -8,8 +8,9 @@ import pytest
 
 from deskraft.statemachine.limits import MAX_PASS_LOTS
 from tests.api.conftest import expect_problem
-from tests.api.test_passes import BOOKINGS, PASSES
-from tests.api.test_passes import office as office
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.passes import PASSES
+from tests.api.support.passes import office as office
 
 MINE = "/api/v1/me/passes"
 PLAN = {"unit": "desk_hour", "repeat": "monthly"}

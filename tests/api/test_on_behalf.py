@@ -2,30 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_approval import REQUESTS, require_approval
-from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.approval import REQUESTS, require_approval
+from tests.api.support.front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.api.support.on_behalf import a_helper, items
 
 SERIES, WAITLIST = "/api/v1/series", "/api/v1/waitlist"
 WEEKLY = PLACE | {"rrule": "FREQ=WEEKLY;COUNT=3"}
-
-
-async def a_helper(node: Node, kind: str, alice: str) -> str:
-    if kind == "staff":
-        return await a_clerk(node)
-    bob = await node.user("bob")
-    assert (await node.put("/api/v1/me/deputies", {"logins": ["bob"]}, alice)).status == 204
-    return bob
-
-
-async def items(node: Node, path: str, token: str) -> list[dict[str, Any]]:
-    return (await good(await node.get(path, token)))["items"]
 
 
 @pytest.mark.parametrize("mode", ["all", "free"])

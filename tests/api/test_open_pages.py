@@ -10,8 +10,8 @@ from deskraft.api.core.transport.content import MAX_KEPT_BYTES, ResponseCache
 from deskraft.api.spaces.spaces import availability
 from deskraft.api.spaces.spaces.availability import DayPage
 from tests.api.conftest import Node
-from tests.api.test_front_desk import booked
-from tests.api.test_who_is_in import seen, show_to
+from tests.api.support.front_desk import booked
+from tests.api.support.who_is_in import seen, show_to
 
 
 async def add_space(node: Node, admin: str, space_id: str, seats: list[dict]) -> None:

@@ -15,14 +15,14 @@ from deskraft.statemachine.spaces.spaces.model import CreateSpace
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World, new_space
 from tests.api.conftest import PASSWORD, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_meetings import PAGE, VERA, mails, meeting, office  # noqa: F401
-from tests.api.test_pictures import SECRET, chunk, png
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.meetings import PAGE, VERA, mails, meeting, office  # noqa: F401
+from tests.api.support.organisation import LOGO
+from tests.api.support.pictures import chunk, png
 
 SETTINGS = "/api/v1/admin/settings"
 NAME, STREET = 'Kanal <b>"Hub"</b> {x}', "Ufer 12; 10999 Berlin"
 ESCAPED = "Kanal &lt;b&gt;&quot;Hub&quot;&lt;/b&gt; {x}"
-LOGO = b64encode(png(320, 40, chunk(b"tEXt", SECRET))).decode()
 
 
 async def test_page_shows_first_space_until_organisation_has_a_name(node):

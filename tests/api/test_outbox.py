@@ -6,11 +6,10 @@ from typing import Any
 
 import pytest
 
-from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter, Settle
-from deskraft.statemachine.event_log import EventPosition
-from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_calendars import book
+from tests.api.support.calendars import book
+from tests.api.support.outbox import newest_place, settled
 
 SINKS = "/api/v1/admin/sinks"
 HOOK = {"url": "https://hooks.example.org/in", "types": ["deskraft.booking"], "description": "doors"}
@@ -20,29 +19,6 @@ async def created(node: Node, token: str) -> str:
     answer = await node.post("/api/v1/admin/webhooks", HOOK, token)
     assert answer.status == 201, await answer.text()
     return str((await answer.json())["id"])
-
-
-def newest_place(node: Node) -> EventPosition:
-    """Return the position of the last event in the feed."""
-    place = node.replica.state.feed.last
-    assert place is not None
-    return place
-
-
-async def settled(node: Node, sink_id: str, **fields: Any) -> Outcome:
-    sink = node.replica.state.outbox.sinks[sink_id]
-    values: dict[str, Any] = {
-        "cursor": sink.cursor,
-        "delivered": 0,
-        "taken": (),
-        "held": (),
-        "buried": (),
-        "trouble": "",
-        "gone": "",
-    }
-    command = Settle(sink_id, sink.turn, **(values | fields))
-    terms: dict[str, Any] = {"key": None, "fingerprint": b"", "session_id": "", "timeout_seconds": 2}
-    return await node.replica.execute(command, scope="outbox:", **terms)
 
 
 @pytest.fixture(autouse=True)

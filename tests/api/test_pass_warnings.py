@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_passes import GROUPS, Office, office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.passes import GROUPS, Office, office
 
 __all__ = ["office"]
 

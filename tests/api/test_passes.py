@@ -18,86 +18,15 @@ from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.spaces.time_zones.model import ZoneData
 from deskraft.statemachine.state import State
 from deskraft.statemachine.versions import VERSION
-from scripts.tools.model.passes import violations
-from scripts.tools.model.snapshot_roundtrip import differences
-from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, a_clerk, id_of
-from tests.api.test_people import erase
+from tests.api.conftest import expect_problem
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS, a_clerk
+from tests.api.support.passes import GROUPS, PASSES, Office, office
+from tests.api.support.people import erase
 
-PASSES, GROUPS = "/api/v1/admin/passes", "/api/v1/admin/groups"
+__all__ = ["office"]
+
 HOUR_MS = 3_600_000
-
-
-class Office:
-    """A space that requires passes, with the members alice and bob, both in the group "team"."""
-
-    def __init__(self, node: Node) -> None:
-        self.node = node
-        self.today = datetime.fromtimestamp(node.replica.now_ms() / 1000, ZoneInfo("Europe/Moscow")).date()
-
-    async def open(self) -> None:
-        self.admin, self.alice, self.bob = (
-            await self.node.admin(),
-            await self.node.user(),
-            await self.node.user("bob"),
-        )
-        self.alice_id, self.bob_id = await id_of(self.node, self.alice), await id_of(self.node, self.bob)
-        await self.post(GROUPS, {"id": "team", "name": "Team"}, status=201)
-        await self.node.post(f"{GROUPS}/team/members", {"add": [self.alice_id, self.bob_id]}, self.admin)
-        await self.set(policy={"passes_required": True})
-
-    def day(self, days: int) -> str:
-        return str(self.today + timedelta(days))
-
-    def place(self, days: int, hour: int = 10, seat: str = "A1", **more: Any) -> dict[str, Any]:
-        return {
-            "space_id": "hq",
-            "seat_id": seat,
-            "starts_at": f"{self.day(days)}T{hour:02}:00:00+03:00",
-        } | more
-
-    async def post(self, path: str, body: Any = None, token: str = "", status: int = 200) -> Any:
-        return await good(await self.node.post(path, body, token or self.admin), status)
-
-    async def get(self, path: str, token: str = "") -> Any:
-        return await good(await self.node.get(path, token or self.alice))
-
-    async def set(self, **rules: Any) -> None:
-        await good(await self.node.patch(HQ, rules, self.admin))
-
-    async def grant(self, amount: float, **more: Any) -> Any:
-        holder = {} if "group_id" in more else {"user_id": self.alice_id}
-        return await self.post(PASSES, {"unit": "day", "amount": amount} | holder | more, status=201)
-
-    async def book(self, *where: Any, token: str = "", **more: Any) -> str:
-        made = await self.post(BOOKINGS, self.place(*where, **more), token or self.alice, 201)
-        return f"{BOOKINGS}/{made['id']}"
-
-    async def refused(self, path: str, body: Any, token: str = "") -> Any:
-        return await expect_problem(await self.node.post(path, body, token or self.alice), 409, "no-pass")
-
-    async def totals(self, *names: str) -> list[float]:
-        balances = (await self.get("/api/v1/me/passes"))["balances"]
-        return [sum(each[name] for each in balances) for name in names]
-
-    async def left(self) -> float:
-        return (await self.totals("balance"))[0]
-
-    async def go_to(self, days: int, hour: int, minute: int = 0) -> None:
-        moment = datetime.fromisoformat(f"{self.day(days)}T{hour:02}:{minute:02}:00+03:00")
-        self.node.replica.clock_ms = int(moment.timestamp() * 1000)
-        self.admin = await self.node.admin()
-        self.alice, self.bob = [(await self.node.tokens(each))["access_token"] for each in ("alice", "bob")]
-
-
-@pytest.fixture
-async def office(node: Node):
-    office = Office(node)
-    await office.open()
-    yield office
-    assert differences(node.replica.state) == []
-    assert violations(node.replica.state) == []
 
 
 async def test_day_pass_is_charged_once_per_date_and_refunded_when_last_booking_is_cancelled(

@@ -11,8 +11,8 @@ from aiohttp import ClientResponse
 from deskraft.api.accounts.users import admin as users
 from deskraft.api.accounts.users import me
 from tests.api.conftest import PASSWORD, Node, expect_problem
+from tests.api.support.people import EXPORT, ME, SESSIONS, erase
 
-ME, SESSIONS, EXPORT = "/api/v1/me", "/api/v1/me/sessions", "/api/v1/me/export"
 CHANGE, EVERYWHERE = "/api/v1/me/password", "/api/v1/auth/logout-everywhere"
 LOGIN, USERS, AUDIT = "/api/v1/auth/login", "/api/v1/admin/users", "/api/v1/admin/audit"
 OTHER = "another horse"
@@ -26,11 +26,6 @@ async def book(node: Node, token: str, seat: str = "A1", at: str = TOMORROW_10) 
     assert answer.status == 201, await answer.text()
     booking: dict[str, Any] = await answer.json()
     return booking
-
-
-async def erase(node: Node, token: str, password: str = PASSWORD, **headers: str) -> ClientResponse:
-    named = {"Authorization": f"Bearer {token}", **{name.replace("_", "-"): v for name, v in headers.items()}}
-    return await node.client.delete(ME, json={"password": password}, headers=named)
 
 
 async def act(node: Node, token: str, user_id: str, name: str, **headers: str) -> ClientResponse:

@@ -8,7 +8,7 @@ import pytest
 
 from deskraft.api.accounts.users import admin as user_routes
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import good
+from tests.api.support.admin_spaces import good
 
 USERS = "/api/v1/admin/users"
 NAMES = {

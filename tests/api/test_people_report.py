@@ -12,9 +12,9 @@ from deskraft.statemachine.versions import VERSION
 from deskraft.wire.people_report import UsageView
 from deskraft.wire.spaces import WEEKDAYS
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_passes import office
-from tests.api.test_people import erase
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.passes import office
+from tests.api.support.people import erase
 
 __all__ = ["office"]
 

@@ -14,8 +14,16 @@ from deskraft.client.errors import Refused
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.identity_provider import SSO, Visitor, identity_provider
-from tests.api.test_personal_invitations import ACCEPT, ADA, USERS, ada_joins, import_people, invite, log_in
-from tests.client.test_cli import Shell
+from tests.api.support.personal_invitations import (
+    ACCEPT,
+    ADA,
+    USERS,
+    ada_joins,
+    import_people,
+    invite,
+    log_in,
+)
+from tests.client.support.cli import Shell
 
 DEPUTIES = "/api/v1/me/deputies"
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import random
 import struct
-import zlib
 from base64 import b64encode
 from pathlib import Path
 from typing import Any
@@ -14,20 +13,10 @@ import pytest
 from deskraft.api.spaces.pictures.files import NotAPictureError, cleaned
 from deskraft.statemachine.limits import MAX_LARGE_PICTURE_BYTES, MAX_PICTURE_BYTES
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import HQ, good, space
+from tests.api.support.admin_spaces import HQ, good, space
+from tests.api.support.pictures import SECRET, chunk, png
 
-SECRET = b"55.7558 N, 37.6173 E <script>alert(1)</script>"
 PICTURE = "/api/v1/spaces/hq/picture"
-
-
-def chunk(kind: bytes, data: bytes) -> bytes:
-    return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
-
-
-def png(width: int = 2, height: int = 3, *more: bytes) -> bytes:
-    head = chunk(b"IHDR", struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0))
-    rows = zlib.compress(b"\x00" * (width + 1) * height) if width * height < 10**6 else b""
-    return b"\x89PNG\r\n\x1a\n" + head + b"".join(more) + chunk(b"IDAT", rows) + chunk(b"IEND", b"")
 
 
 def segment(marker: int, data: bytes) -> bytes:

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.api.conftest import Node
-from tests.api.test_conventions import QUERIES, TAGGED
-from tests.api.test_front_desk import BOOKINGS, a_clerk, booked, id_of
+from tests.api.support.conventions import QUERIES, TAGGED
+from tests.api.support.front_desk import BOOKINGS, a_clerk, booked, id_of
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/user/privacy.md"
 # For each row of the privacy tables, in order: the strings whose presence in a response reveals that row's data.

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_days import BOOKINGS, SPACES, good, make_space, states
+from tests.api.support.days import BOOKINGS, SPACES, good, make_space, states
 
 DAY = "2026-12-01"
 

@@ -13,8 +13,8 @@ import pytest
 from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.small_limits import limited
 from tests.api.conftest import Node
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import BOOKINGS, id_of
+from tests.api.support.admin_spaces import good
+from tests.api.support.front_desk import BOOKINGS, id_of
 
 ZONE = ZoneInfo("Europe/Berlin")
 SPACE = "/api/v1/admin/spaces/lab"

@@ -9,8 +9,6 @@ from typing import Any
 
 import pytest
 
-from deskraft.api.app import SERVICES
-from deskraft.api.auth.services import Services
 from deskraft.api.auth.tokens import AccessTokens
 from deskraft.api.core.transport.content import Content, ResponseCache
 from deskraft.api.core.views.serializers import BookingTexts
@@ -19,8 +17,9 @@ from deskraft.statemachine.store import last_changes
 from deskraft.statemachine.store.last_changes import LastChanges
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import CONFIG, SECRET, Node
-from tests.api.test_admin_spaces import DAY, HQ
-from tests.api.test_groups import GROUPS, INITIAL_MEMBERS
+from tests.api.support.admin_spaces import DAY, HQ
+from tests.api.support.groups import GROUPS, INITIAL_MEMBERS
+from tests.api.support.response_cache import services_of
 
 BOOKINGS = "/api/v1/bookings"
 SEATS = ("A1", "A2", "A3", "B1")
@@ -32,13 +31,6 @@ READS = (
     f"/api/v1/spaces/hq/availability?date={DAY}&zone=attic",
     "/api/v1/spaces", "/history", "/history?limit=2", f"{BOOKINGS}?when=upcoming", f"{BOOKINGS}?when=past&limit=3", f"{BOOKINGS}?status=completed",
 )  # fmt: skip
-
-
-def services_of(node: Node) -> Services:
-    app = node.client.app
-    assert app is not None
-    services: Services = app[SERVICES]
-    return services
 
 
 class Walk:

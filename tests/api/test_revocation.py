@@ -22,12 +22,12 @@ from tests.api.conftest import PASSWORD, Node, expect_problem
 from tests.api.examples import example_of
 from tests.api.fake_replica import FakeReplica
 from tests.api.identity_provider import SSO, Idp, Visitor, identity_provider
-from tests.api.test_events import listen
-from tests.api.test_factors import AUTH, ME, USERS, read_response, ticket_of
-from tests.api.test_passkeys import challenge, enrol, log_in
-from tests.api.test_password_recovery import CONFIRM, NEW, RESET, mailed, reached
-from tests.api.test_tokens import make
-from tests.api.test_webhooks import ALLOWING
+from tests.api.support.events import listen
+from tests.api.support.factors import AUTH, ME, USERS, read_response, ticket_of
+from tests.api.support.passkeys import challenge, enrol, log_in
+from tests.api.support.password_recovery import CONFIRM, NEW, RESET, mailed, reached
+from tests.api.support.tokens import make
+from tests.api.support.webhooks import ALLOWING
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 

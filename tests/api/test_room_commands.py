@@ -6,9 +6,9 @@ import json
 import pytest
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_meetings import office
-from tests.client.test_cli import Shell
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.meetings import office
+from tests.client.support.cli import Shell
 
 __all__ = ["office"]
 

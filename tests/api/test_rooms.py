@@ -2,56 +2,14 @@
 
 import pytest
 
-from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, booked, id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.rooms import at, office
+
+__all__ = ["office"]
 
 WAITLIST = "/api/v1/waitlist"
-
-
-def at(hour, day=1):
-    return f"2026-12-{day:02}T{hour:02}:00:00+03:00"
-
-
-class Office:
-    """Test setup for the space "hq", in which A1 is a room for three people and B1 is a room for eight."""
-
-    async def open(self, node):
-        self.node, self.admin = node, await node.admin()
-        self.alice, self.bob = await node.user(), await node.user("bob")
-        self.alice_id, self.bob_id = await id_of(node, self.alice), await id_of(node, self.bob)
-        for seat_id, capacity in (("A1", 3), ("B1", 8)):
-            await good(
-                await node.patch(f"{HQ}/seats/{seat_id}", {"kind": "room", "capacity": capacity}, self.admin)
-            )
-        return self
-
-    async def set(self, **rules):
-        await good(await self.node.patch(HQ, rules, self.admin))
-
-    async def get(self, path, token=None):
-        return await good(await self.node.get(path, token or self.alice))
-
-    async def book(self, seat_id="A1", hour=10, day=1, token=None, **more):
-        made = await booked(
-            self.node, token or self.alice, **{"seat_id": seat_id, "starts_at": at(hour, day)} | more
-        )
-        return f"{BOOKINGS}/{made['id']}"
-
-    async def refused(self, code, seat_id="A1", hour=10, day=1, token=None, status=409, **more):
-        body = {"space_id": "hq", "seat_id": seat_id, "starts_at": at(hour, day)} | more
-        return await expect_problem(await self.node.post(BOOKINGS, body, token or self.alice), status, code)
-
-    async def rooms(self, query, token=None):
-        found = await self.get(f"/api/v1/rooms?date=2026-12-01&{query}", token)
-        return [each["seat_id"] for each in found["items"]]
-
-
-@pytest.fixture
-async def office(node):
-    yield await Office().open(node)
-    assert differences(node.replica.state) == []
 
 
 async def test_capacity_is_required_for_room_and_rejected_for_desk(office):

@@ -10,21 +10,14 @@ import pytest
 from aiohttp import ClientSession, HttpVersion10, web
 
 from deskraft.api.app import SERVICES
-from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_LOGIN
+from deskraft.api.sample_texts import SAMPLE_LOGIN
 from deskraft.node.config.web import WebConfig
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import good
-from tests.api.test_browser import cookies_of, page, renew
+from tests.api.support.admin_spaces import good
+from tests.api.support.browser import cookies_of, page, renew
+from tests.api.support.sample_member import add_sample_member
 
 SAMPLE = "/api/v1/auth/browser/sample"
-
-
-async def add_sample_member(node: Node) -> str:
-    """Create the sample member and the sample group, and return the member's id."""
-    admin, user_id = await node.admin(), await node.register(SAMPLE_LOGIN)
-    assert (await node.post("/api/v1/admin/groups", {"id": SAMPLE_GROUP, "name": "Sample people"}, admin)).ok
-    assert (await node.post(f"/api/v1/admin/groups/{SAMPLE_GROUP}/members", {"add": [user_id]}, admin)).ok
-    return user_id
 
 
 async def assert_refused(node: Node, headers: dict[str, str] | None = None) -> None:

@@ -10,24 +10,11 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import AT_TEN, HQ, good, slots, space
-from tests.api.test_front_desk import BOOKINGS, a_clerk, booked
+from tests.api.support.admin_spaces import AT_TEN, HQ, good, slots, space
+from tests.api.support.front_desk import BOOKINGS, a_clerk, booked
+from tests.api.support.seat_fields import FIELDS, described
 
-FIELDS: list[dict[str, Any]] = [
-    {"id": "standing", "name": "Standing desk", "kind": "flag"},
-    {"id": "screen", "name": "Screen", "kind": "number", "unit": "inches"},
-    {"id": "side", "name": "Side", "kind": "choice", "options": ["north", "south"]},
-]
 SHOWN: list[dict[str, Any]] = [{"unit": None, "options": []} | each for each in FIELDS]
-
-
-async def described(node: Node) -> str:
-    """Define the custom seat fields, set values on seats A1 and A2, and return the admin's token."""
-    admin = await node.admin()
-    await good(await node.patch(HQ, {"seat_fields": FIELDS}, admin))
-    await good(await node.patch(HQ + "/seats/A1", {"fields": {"standing": True, "screen": 24}}, admin))
-    await good(await node.patch(HQ + "/seats/A2", {"fields": {"screen": 27, "side": "north"}}, admin))
-    return admin
 
 
 async def test_custom_seat_fields_are_set_returned_and_removed(node: Node) -> None:

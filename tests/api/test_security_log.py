@@ -24,8 +24,8 @@ from deskraft.statemachine.accounts.security_log.model import Failure
 from deskraft.statemachine.limits import MAX_FAILURES_NOTED, SECURITY_LOG_DAYS
 from deskraft.wire.security_log import SecurityReceiptView, SecurityRecordView
 from tests.api.conftest import HOOK_URL, PASSWORD, Node, expect_problem
-from tests.api.test_service_accounts import GRANT, form_of
-from tests.api.test_tokens import make
+from tests.api.support.service_accounts import GRANT, form_of
+from tests.api.support.tokens import make
 
 OWN, ALL, LOGIN = "/api/v1/me/security-log", "/api/v1/admin/security-log", "/api/v1/auth/login"
 FIREFOX = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"

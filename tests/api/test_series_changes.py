@@ -7,31 +7,13 @@ import pytest
 from deskraft.api.booking.series.recurrence import parse_rule, shifted, text_of
 from deskraft.api.core.problems import ApiError
 from deskraft.statemachine.booking.series import extension
-from tests.api import test_meeting_emails
 from tests.api.conftest import expect_problem
-from tests.api.test_meeting_emails import ROOMS, SERIES
+from tests.api.support.meeting_emails import ROOMS, SERIES, team
+from tests.api.support.series_changes import DAY, starts, take, wait_until
 
-team = test_meeting_emails.team
+__all__ = ["team"]
 EVERYONE = ("alice", "bob", "vera")
-DAY = 24 * 3600
 DESK = {"space_id": "hq", "seat_id": "A1", "date": "2026-12-01", "time": "10:00"}
-
-
-async def starts(team, series):
-    items = (await team.get(series))["items"]
-    return [item["starts_at"][5:16] for item in items if item["status"] not in ("cancelled", "declined")]
-
-
-async def take(team, day, time="10:00"):
-    body = {"space": "berlin", "seat": "D1", "date": day, "time": time}
-    await team.send("post", "/book", body, "admin")
-
-
-async def wait_until(team, day):
-    team.node.replica.advance(
-        (date.fromisoformat(day) - date(1970, 1, 1)).days * DAY - team.node.replica.now_ms() / 1000
-    )
-    await team.wait(0)
 
 
 async def refused(team, path, body, status, code, by="alice"):

@@ -10,14 +10,14 @@ from deskraft.node.delivery.mail.recurrence import completed
 from deskraft.node.delivery.mail.schedule import rule_name
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.booking.rooms import invitations
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_meeting_emails import PAGE, ROOMS, team
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.meeting_emails import PAGE, ROOMS, team
+from tests.api.support.series_emails import BOB_AS_GUEST, set_list
 
 __all__ = ["team"]
 
 WEEKLY, THURSDAY = "FREQ=WEEKLY;COUNT=", "2027-02-04T10:00"
 EVERYONE = ("alice", "bob", "vera")
-BOB_AS_GUEST = {"name": "Bob", "email": "bob@example.org"}
 
 
 def row(team, name, label):
@@ -118,15 +118,6 @@ async def test_date_in_the_far_future_is_one_exception_in_text_and_calendar(team
     for path in dates[1], dates[4]:
         await team.send("post", f"{path}/cancel")
         await team.step(*EVERYONE)
-
-
-async def set_list(team, path, attendees, name):
-    """Set the attendees before the member has confirmed the address, so that the API cannot merge the entries that have it."""
-    settings = team.state.notifications.settings[team.ids[name]]
-    team.state.notifications.put_settings(replace(settings, address="earlier@example.org"))
-    method, url = ("patch", path) if "series" in path else ("put", f"{path}/attendees")
-    await team.send(method, url, {"attendees": attendees})
-    team.state.notifications.put_settings(settings)
 
 
 @pytest.mark.parametrize("repeat", [{}, {"rrule": f"{WEEKLY}3"}], ids=["once", "weekly"])

@@ -6,9 +6,9 @@ from datetime import date, timedelta
 import pytest
 
 from deskraft.node.delivery.mail.monthly_report import report_of
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_meeting_emails import ROOMS, SERIES, team
-from tests.api.test_series_changes import wait_until
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.meeting_emails import ROOMS, SERIES, team
+from tests.api.support.series_changes import wait_until
 
 __all__ = ["team"]
 

@@ -10,14 +10,10 @@ import pytest
 from authlib.integrations.requests_client import OAuth2Session  # type: ignore[import-untyped]  # authlib has no type hints
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_tokens import AT_TEN, ME, TOKENS, make
+from tests.api.support.service_accounts import BOOKINGS, GRANT, SERVICES, form_of
+from tests.api.support.tokens import AT_TEN, ME, TOKENS, make
 
-SERVICES, GRANT, BOOKINGS = "/api/v1/admin/service-accounts", "/api/v1/auth/token", "/api/v1/bookings"
 BOTH = ("bookings:read", "bookings:write")
-
-
-def form_of(made: dict[str, Any]) -> dict[str, str]:
-    return {"grant_type": "client_credentials", "client_id": made["id"], "client_secret": made["token"]}
 
 
 async def test_service_account_actions_are_attributed_in_audit_and_events(node: Node) -> None:

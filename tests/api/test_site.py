@@ -21,8 +21,8 @@ import deskraft.api.static_site
 from deskraft.api.static_site import Site
 from deskraft.api.web_bundle import Bundle, BundleError, minified
 from tests.api.conftest import Node, expect_problem
+from tests.api.support.site import WEB
 
-WEB = Path(deskraft.api.static_site.__file__).parent / "web"
 READER = ("docs.js", "docs.css")
 BUNDLES = ("app.js", "member.js", "staff.js")
 WORKER = "sw.js"  # The service worker is served on its own, outside the bundles.

@@ -25,7 +25,7 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import CONFIG, PASSWORD, SECRET_LINE, Node, expect_problem
 from tests.api.identity_provider import CLIENT_SECRET, LINKS, OIDC, SSO, Idp, Visitor, identity_provider
-from tests.api.test_tokens import make
+from tests.api.support.tokens import make
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 

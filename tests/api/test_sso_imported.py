@@ -3,14 +3,14 @@
 import pytest
 
 from deskraft.statemachine.limits import BURST_MS
-from tests.api import test_meeting_emails, test_sso_providers
 from tests.api.conftest import expect_problem
 from tests.api.identity_provider import SSO, Visitor
-from tests.api.test_admin_spaces import good
-from tests.api.test_sso_providers import ADA, preset, report_of
+from tests.api.support.admin_spaces import good
+from tests.api.support.meeting_emails import team
+from tests.api.support.sso_providers import ADA, idp, preset, report_of
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
-idp, team = test_sso_providers.idp, test_meeting_emails.team
+__all__ = ["idp", "team"]
 WAITS, TRUSTED = "sso-approval-needed", {"trusted_domains": ["example.org"]}
 
 

@@ -7,7 +7,6 @@ import asyncio
 
 import pytest
 from msgspec.structs import replace
-from yarl import URL
 
 from deskraft.api.accounts.sso.claims import claims_of
 from deskraft.client._async_client import Client
@@ -15,41 +14,13 @@ from deskraft.node.config.oidc import take_providers
 from deskraft.statemachine.accounts.registration.model import RegistrationRule
 from tests.api.conftest import PASSWORD, bootstrap_cluster, expect_problem, serving
 from tests.api.identity_provider import CLIENT_SECRET, SSO, Visitor, identity_provider
+from tests.api.support.sso_providers import ADA, begin_test, idp, preset, report_of
+
+__all__ = ["idp"]
 
 pytestmark = pytest.mark.parametrize("request_seconds", [30.0], ids=[""])
 
-ADA = "ada@example.org"
 OVERAGE = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "unused"}}}
-
-
-@pytest.fixture
-async def idp(node):
-    async with identity_provider(node) as made:
-        yield made
-
-
-async def preset(node, name):
-    presets = (await (await node.get(SSO, await node.admin())).json())["presets"]
-    found = next(each for each in presets if each["id"] == name)
-    return {key: value for key, value in found.items() if key not in ("id", "issuer")}
-
-
-async def begin_test(node, token):
-    path = (await (await node.post(f"{SSO}/providers/corp/test", {}, token)).json())["path"]
-    visitor = Visitor(node)
-    location = await visitor.go(path)
-    while not location.startswith("/#/admin/sso?"):
-        location = await visitor.go(location)
-    assert not await visitor.me()
-    return {"code": URL(location.removeprefix("/#")).query["code"]}
-
-
-async def report_of(node):
-    admin = await node.admin()
-    before = node.replica.applied_index
-    answer = await node.post(f"{SSO}/test-result", await begin_test(node, admin), admin)
-    assert (answer.status, node.replica.applied_index) == (200, before), await answer.text()
-    return await answer.json()
 
 
 @pytest.fixture

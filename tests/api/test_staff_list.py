@@ -5,68 +5,32 @@ from __future__ import annotations
 import pytest
 from openpyxl.worksheet.table import Table
 
-from deskraft.api.app import SERVICES
 from deskraft.client._async_client import Client
-from deskraft.statemachine.accounts.personal_invitations.rules import open_invitation
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import MAX_IMPORTED_UPDATES
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import PASSWORD, expect_problem
-from tests.api.test_import_ambiguities import IMPORT, questions, send
-from tests.api.test_import_jobs import small  # noqa: F401
-from tests.api.test_passes import office  # noqa: F401
-from tests.api.test_personal_invitations import ACCEPT, USERS, invite, log_in
-from tests.api.test_registration import sends_mail
-from tests.api.test_table_reader import workbook
+from tests.api.support.import_ambiguities import questions, send
+from tests.api.support.import_jobs import small  # noqa: F401
+from tests.api.support.passes import office  # noqa: F401
+from tests.api.support.personal_invitations import ACCEPT, USERS, invite, log_in
+from tests.api.support.staff_list import (
+    IDA,
+    MAX,
+    NOTIFICATIONS,
+    accounts,
+    answered,
+    blocked,
+    confirms,
+    id_of,
+    joins,
+    staff,
+    tally,
+)
+from tests.api.support.table_reader import workbook
+from tests.api.support.tables import IMPORT
 
 # ruff: noqa: F811 - the fixtures `office` and `small` are imported
-
-IDA, MAX = "ida@example.com", "max@example.com"
-NOTIFICATIONS = "/api/v1/me/notifications"
-
-
-def accounts(node):
-    """Return each member's name, address, groups and whether they are blocked, by login."""
-    state = node.replica.state
-    return {
-        user.login: (
-            user.display_name,
-            state.notifications.imported_address(user.id),
-            state.accounts.groups_of(user.id),
-            bool((status := state.accounts.statuses.get(user.id)) and status.blocked_at_ms),
-        )
-        for user in state.accounts.users.values()
-        if user.login != "admin"
-    }
-
-
-def blocked(node):
-    return [login for login, account in accounts(node).items() if account[3]]
-
-
-def id_of(node, login):
-    return node.replica.state.accounts.users_by_login[login]
-
-
-def tally(view):
-    assert view["lines"] == []
-    return view["added"], view["changed"], view["left"], view["unchanged"]
-
-
-def staff(*numbers):
-    return "Name,Email\n" + "".join(f"Person {number},person{number}@example.com\n" for number in numbers)
-
-
-async def answered(node, table, *choices, **terms):
-    """Import the people, answering each question with the next choice."""
-    answers = {}
-    for choice in choices:
-        question, offered = questions((await send(node, "people", table, answers=answers, **terms))["lines"])[
-            0
-        ]
-        assert choice in offered
-        answers[question] = choice
-    return await send(node, "people", table, answers=answers, **terms)
 
 
 @pytest.mark.parametrize(
@@ -387,21 +351,6 @@ async def test_people_import_warns_of_a_group_that_books_without_passes(office):
     await office.set(group_policies=[{"group": "flat", "policy": {}}])
     view = await send(office.node, "people", "login,team\nida,Flat\nalice,Flat\nmax,Flat\njon,Sales")
     assert exemptions(view) == [3, 4]
-
-
-async def joins(node, login):
-    """Let the person accept a mailed invitation, and return an access token."""
-    await sends_mail(node)
-    await invite(node, node.importer)
-    invitation = open_invitation(node.replica.state, id_of(node, login))
-    code = node.client.app[SERVICES].invitation_secrets.new(invitation.id)
-    assert (await node.post(ACCEPT, {"code": code, "password": PASSWORD})).ok
-    return (await node.tokens(login))["access_token"]
-
-
-async def confirms(node, token, address):
-    code = node.client.app[SERVICES].address_codes.code(id_of(node, "ida"), address)
-    assert (await node.post(f"{NOTIFICATIONS}/confirm", {"code": code}, token)).ok
 
 
 async def test_confirmed_address_follows_the_list_once_its_owner_confirms_the_new_one(node):

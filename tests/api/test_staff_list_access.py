@@ -15,9 +15,9 @@ from deskraft.client._async_client import Client
 from deskraft.client.cli.commands.spaces import table_reading
 from deskraft.client.errors import Refused
 from deskraft.statemachine.limits import MAX_HELD_ROWS
-from tests.api.test_import_ambiguities import send
-from tests.api.test_staff_list import IDA, MAX, accounts, blocked, id_of, joins, staff, tally
-from tests.api.test_staff_list_held import (
+from tests.api.support.import_ambiguities import send
+from tests.api.support.staff_list import IDA, MAX, accounts, blocked, id_of, joins, staff, tally
+from tests.api.support.staff_list_held import (
     UNKNOWN,
     codes,
     holding,
@@ -25,8 +25,8 @@ from tests.api.test_staff_list_held import (
     registers_outside_the_list,
     without_ids,
 )
-from tests.api.test_staff_list_rules import HEAD, NEW, administer, night, reset_goes_to, row
-from tests.client.test_cli import Shell
+from tests.api.support.staff_list_rules import HEAD, NEW, administer, night, reset_goes_to, row
+from tests.client.support.cli import Shell
 
 with_and_without_hold = pytest.mark.parametrize("hold", [False, True])
 PREDECESSOR = f"Ida Falk,{IDA}"

@@ -16,13 +16,11 @@ from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import MAX_HELD_ROWS, MAX_RESETS_PER_USER
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import PASSWORD, expect_problem
-from tests.api.test_import_ambiguities import IMPORT, send
-from tests.api.test_personal_invitations import ACCEPT, invite, log_in
-from tests.api.test_registration import sends_mail
-from tests.api.test_staff_list import (
+from tests.api.support.import_ambiguities import send
+from tests.api.support.personal_invitations import ACCEPT, invite, log_in
+from tests.api.support.staff_list import (
     IDA,
     MAX,
-    NOTIFICATIONS,
     accounts,
     answered,
     blocked,
@@ -32,41 +30,29 @@ from tests.api.test_staff_list import (
     staff,
     tally,
 )
-from tests.api.test_staff_list_rules import (
+from tests.api.support.staff_list_held import (
+    UNKNOWN,
+    codes,
+    holding,
+    notices,
+    registers_outside_the_list,
+    without_ids,
+)
+from tests.api.support.staff_list_rules import (  # noqa: F401
     HEAD,
     NEW,
     OTHERS,
     administer,
-    cron,  # noqa: F401
+    cron,
     night,
     reset_goes_to,
     row,
     warned,
 )
-from tests.client.test_cli import Shell
+from tests.api.support.tables import IMPORT
+from tests.client.support.cli import Shell
 
 # ruff: noqa: F811 - the fixture `cron` is imported
-
-UNKNOWN = "Seconded"
-
-
-def without_ids(*rows):
-    return staff(*range(10)) + "".join(f"{line}\n" for line in rows)
-
-
-async def holding(node, *rows, **terms):
-    return await send(node, "people", without_ids(*rows), **{"sync": True, "hold": True} | terms)
-
-
-def codes(lines):
-    return [line["code"] for line in lines]
-
-
-async def notices(node):
-    inbox = await (await node.get("/api/v1/me/inbox", node.importer)).json()
-    return sorted(
-        item["data"]["waiting"] for item in inbox["items"] if item["type"] == "deskraft.user.rows-held"
-    )
 
 
 async def advice_for(node, name):
@@ -396,20 +382,6 @@ async def test_username_in_an_id_column_is_no_stable_id(node, heading, username)
 async def test_user_id_column_follows_its_person_to_a_new_address(node, before, after):
     await send(node, "people", f"User ID,Name,Email\n{before}")
     assert tally(await send(node, "people", f"User ID,Name,Email\n{after}")) == (0, 1, 0, 0)
-
-
-async def registers_outside_the_list(node):
-    """Make Ida an administrator who chose her address, and whom no list has named."""
-    await sends_mail(node)
-    await node.register("ida")
-    token = (await node.tokens("ida"))["access_token"]
-    await node.put("/api/v1/me/display-name", {"display_name": "Ida Falk"}, token)
-    await node.put(NOTIFICATIONS, {"address": IDA, "language": "en"}, token)
-    await confirms(node, token, IDA)
-    node.replica.advance(86_401)
-    node.importer = await node.admin()
-    await administer(node, "ida", "promote")
-    assert await reset_goes_to(node, IDA) == "ida"
 
 
 @pytest.mark.parametrize("was_held", [False, True])

@@ -8,8 +8,8 @@ from deskraft.node.delivery.mail.address_confirmation import RefusalLinks
 from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS
 from scripts.tools.small_limits import limited
 from tests.api.conftest import SECRET
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_meeting_emails import ROOMS, team
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.meeting_emails import ROOMS, team
 
 __all__ = ["team"]
 

@@ -7,7 +7,6 @@ import io
 import zipfile
 from datetime import date, datetime, time, timedelta
 
-import openpyxl
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -15,33 +14,7 @@ from hypothesis import strategies as st
 from deskraft.api.core.spreadsheet import with_guards, without_guards
 from deskraft.api.spaces.imports.bookings import end_of, start_of
 from deskraft.api.spaces.imports.reader.errors import LineError
-from deskraft.api.spaces.imports.reader.opening import open_table
-from deskraft.api.spaces.imports.reader.table import Options
-
-
-def read(source, what="people", **options):
-    table = open_table(source, what, Options(**options))
-    table.scan()
-    rows = list(table.rows())
-    for row in rows:
-        row.check()
-    return table, rows
-
-
-def refusal(source, what="people", **options):
-    with pytest.raises(LineError) as caught:
-        read(source, what, **options)
-    return caught.value.line, caught.value.code
-
-
-def workbook(*rows, change=lambda sheet: None):
-    book = openpyxl.Workbook()
-    for row in rows:
-        book.active.append(row)
-    change(book.active)
-    out = io.BytesIO()
-    book.save(out)
-    return out.getvalue()
+from tests.api.support.table_reader import read, refusal, workbook
 
 
 def starts(*cells, **options):

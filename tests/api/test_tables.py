@@ -10,10 +10,8 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import PASSWORD, Node, expect_problem
-from tests.api.test_seat_fields import described
-
-IMPORT = "/api/v1/admin/import"
-EXPORT = "/api/v1/admin/export"
+from tests.api.support.seat_fields import described
+from tests.api.support.tables import EXPORT, IMPORT, counts, exported
 
 # Sample LibreBooking exports. The resources header lacks its closing quote, as it does in LibreBooking's template.
 LIBRE_USERS = """\
@@ -46,16 +44,6 @@ async def imported(node: Node, what: str, text: str, *, dry: bool = False, **mor
     assert answer.status == 200, await answer.text()
     view: dict[str, Any] = await answer.json()
     return view
-
-
-async def exported(node: Node, query: str) -> list[dict[str, str]]:
-    answer = await node.get(f"{EXPORT}?{query}", await node.admin())
-    assert (answer.status, answer.content_type) == (200, "text/csv"), await answer.text()
-    return list(csv.DictReader(io.StringIO(await answer.text())))
-
-
-def counts(view: dict[str, Any]) -> tuple[int, ...]:
-    return tuple(view[name] for name in ("added", "changed", "unchanged", "skipped", "as_guests"))
 
 
 async def test_import_export_and_holiday_routes_require_admin(node: Node) -> None:

@@ -20,7 +20,7 @@ from deskraft.client.models import Diagnosis
 from deskraft.timezone_data import prefer_newer_timezone_data
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import Node
-from tests.api.test_admin_spaces import book, good
+from tests.api.support.admin_spaces import book, good
 
 
 def clear_zones() -> None:

@@ -13,16 +13,7 @@ from deskraft.api.auth.scopes import ALWAYS, NEVER, Scope, scope_of
 from deskraft.node.config.derived_secrets import hash_of
 from deskraft.statemachine.accounts.tokens.model import NoteTokenUse
 from tests.api.conftest import Node, expect_problem
-
-TOKENS, ME = "/api/v1/me/tokens", "/api/v1/me"
-AT_TEN = {"space_id": "hq", "seat_id": "A1", "starts_at": "2026-12-01T10:00:00+03:00"}
-
-
-async def make(node: Node, token: str, *scopes: str, **more: Any) -> dict[str, Any]:
-    answer = await node.post(TOKENS, {"name": "Lights", "scopes": list(scopes), **more}, token)
-    assert answer.status == 201, await answer.text()
-    made: dict[str, Any] = await answer.json()
-    return made
+from tests.api.support.tokens import AT_TEN, ME, TOKENS, make
 
 
 def test_token_format_has_prefix_and_checksum() -> None:

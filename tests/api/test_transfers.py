@@ -8,12 +8,12 @@ from deskraft.statemachine.booking.passes.model import AccountKey
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
 from tests.api.conftest import expect_problem
-from tests.api.test_import_ambiguities import send as send_table
-from tests.api.test_passes import office  # noqa: F401
-from tests.api.test_password_recovery import reached
-from tests.api.test_personal_invitations import import_people, people, post
-from tests.api.test_rooms import Office
-from tests.statemachine.test_meetings import emails, send, weekly_meeting
+from tests.api.support.import_ambiguities import send as send_table
+from tests.api.support.passes import office  # noqa: F401
+from tests.api.support.password_recovery import reached
+from tests.api.support.personal_invitations import import_people, people, post
+from tests.api.support.rooms import Office
+from tests.statemachine.support.meetings import emails, send, weekly_meeting
 
 # ruff: noqa: F811 - the fixture `office` is imported
 

@@ -8,13 +8,14 @@ import pytest
 
 from deskraft.statemachine.booking.undo import rules
 from scripts.tools.servers.calendar_client import CalendarClient
-from tests.api import test_meeting_emails, test_passes
 from tests.api.conftest import expect_problem
-from tests.api.test_admin_spaces import HQ
-from tests.api.test_charging import ROOM, change, close, with_rooms
-from tests.api.test_front_desk import BOOKINGS, a_clerk
+from tests.api.support.admin_spaces import HQ
+from tests.api.support.charging import ROOM, change, close, with_rooms
+from tests.api.support.front_desk import BOOKINGS, a_clerk
+from tests.api.support.meeting_emails import team
+from tests.api.support.passes import office
 
-office, team = test_passes.office, test_meeting_emails.team
+__all__ = ["office", "team"]
 EVERYONE = ("alice", "bob", "vera")
 
 

@@ -7,8 +7,8 @@ import pytest
 from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.small_limits import limited
 from tests.api.conftest import Node
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import BOOKINGS, booked
+from tests.api.support.admin_spaces import good
+from tests.api.support.front_desk import BOOKINGS, booked
 
 DAY = "space_id=hq&from=2026-12-01&to=2026-12-01"
 

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
-from tests.api.test_on_behalf import a_helper, items
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS, PLACE, a_clerk, booked, id_of
+from tests.api.support.on_behalf import a_helper, items
 
 DATE = "2026-12-01"
 AVAILABILITY = f"/api/v1/spaces/hq/availability?date={DATE}"

@@ -3,47 +3,26 @@
 from __future__ import annotations
 
 import json
-from collections.abc import AsyncIterator
-from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient
 from msgspec import structs
 from standardwebhooks.webhooks import Webhook
 
-from deskraft.api.app import SERVICES, build_app
+from deskraft.api.app import SERVICES
 from deskraft.api.auth.key_upkeep import maintain_keys
-from deskraft.node.config.delivery import OutboxConfig
 from deskraft.node.config.keyring import Keyring
 from scripts.tools.servers.receiver import Received, hang, receiving, responding
 from tests.api.conftest import (
-    CHEAP,
-    CONFIG,
     HOOK_HOST,
     HOOK_URL,
-    SECRET,
     Node,
-    _Server,
-    bootstrap_cluster,
     expect_problem,
 )
-from tests.api.fake_replica import FakeReplica
+from tests.api.support.webhooks import HOOKS, allowing
 
-HOOKS = "/api/v1/admin/webhooks"
-ALLOWING = replace(CONFIG, outbox=OutboxConfig(webhook_allow=("127.0.0.1", HOOK_HOST)))
-
-
-@pytest.fixture
-async def allowing(replica: FakeReplica) -> AsyncIterator[Node]:
-    """Yield a node whose configuration allows webhooks to loopback addresses."""
-    await bootstrap_cluster(replica)
-    app = build_app(
-        replica, SECRET, ALLOWING, "n1", password_cost=CHEAP, budget_seconds=1.4, request_seconds=2.0
-    )
-    async with TestClient(_Server(app, replica)) as client:
-        yield Node(client, replica)
+__all__ = ["allowing"]
 
 
 async def create(node: Node, token: str, url: str = HOOK_URL, **given: Any) -> dict[str, Any]:

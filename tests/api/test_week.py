@@ -12,39 +12,16 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.api.booking.week import team
-from tests.api.conftest import Node, expect_problem
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, id_of
-from tests.api.test_passes import GROUPS, Office
-from tests.api.test_who_is_in import VISIBILITY, show_to
+from tests.api.conftest import expect_problem
+from tests.api.support.admin_spaces import good
+from tests.api.support.front_desk import BOOKINGS, id_of
+from tests.api.support.passes import GROUPS, Office
+from tests.api.support.week import SETTINGS, WEEK, change_seats, day_of, offered, office
+from tests.api.support.who_is_in import VISIBILITY, show_to
 
-WEEK, SETTINGS = "/api/v1/me/week", "/api/v1/admin/settings"
+__all__ = ["office"]
+
 ROOM = {"id": "M1", "label": "Birch", "kind": "room", "capacity": 4}
-
-
-@pytest.fixture
-async def office(node: Node) -> Office:
-    """Alice and Bob share a group. Alice has booked A2 for tomorrow, 09:00-18:00, which makes it her usual desk."""
-    office = Office(node)
-    await office.open()
-    await office.set(policy={"passes_required": False})
-    await office.book(1, 9, "A2", slots=9)
-    return office
-
-
-async def day_of(office: Office, ahead: int, query: str = "", token: str = "") -> Any:
-    days = (await office.get(WEEK + query, token))["days"]
-    return next(day for day in days if day["date"] == office.day(ahead))
-
-
-async def offered(office: Office, ahead: int, query: str = "") -> tuple[str, str, str, str]:
-    day = await day_of(office, ahead, query)
-    times = (day["time"][name][11:16] for name in ("starts_at", "ends_at"))
-    return day["offer"]["seat_id"], day["offer"]["reason"], *times
-
-
-async def change_seats(office: Office, **changes: Any) -> None:
-    await good(await office.node.post(f"{HQ}/seat-changes", changes, office.admin))
 
 
 async def test_week_lists_seven_open_days_with_the_usual_desk_and_hours(office: Office) -> None:

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_passes import Office
-from tests.api.test_week import WEEK, day_of, offered
-from tests.api.test_week import office as office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.passes import Office
+from tests.api.support.week import WEEK, day_of, offered
+from tests.api.support.week import office as office
 
 SERIES = "/api/v1/series"
 

@@ -17,7 +17,7 @@ from deskraft.api.spaces.imports.reader import sandbox
 from deskraft.api.spaces.imports.reader.errors import LineError
 from deskraft.api.spaces.imports.reader.number_formats import shown
 from deskraft.api.spaces.imports.reader.workbook import MAX_UNPACKED_BYTES, Workbook
-from tests.api.test_table_reader import read, refusal, workbook
+from tests.api.support.table_reader import read, refusal, workbook
 
 
 @pytest.mark.parametrize(

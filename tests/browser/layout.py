@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.api.conftest import Node
-from tests.api.test_admin_spaces import good
-from tests.api.test_front_desk import id_of
-from tests.api.test_passes import GROUPS, Office
-from tests.api.test_week import change_seats
-from tests.api.test_who_is_in import show_to
+from tests.api.support.admin_spaces import good
+from tests.api.support.front_desk import id_of
+from tests.api.support.passes import GROUPS, Office
+from tests.api.support.week import change_seats
+from tests.api.support.who_is_in import show_to
 
 SCRIPT = Path(__file__).with_name("layout.js").read_text(encoding="utf-8").rstrip(";\n")
 WINDOWS = ((360, 740), (390, 780), (1366, 768))

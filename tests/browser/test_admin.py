@@ -10,15 +10,16 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
-from playwright.async_api import Locator, Page
+from playwright.async_api import Page
 
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster
-from tests.api.test_front_desk import id_of
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, log_in
 from tests.browser.people import PASSWORD, Person
+from tests.browser.support.admin import dialog, send, show
 
 CLUSTER = {"extra": {"outbox": {"webhook_allow": ["127.0.0.1"]}}}
 MOSCOW = timezone(timedelta(hours=3))
@@ -52,23 +53,6 @@ async def as_admin(open_page: OpenPage, cluster: ProcessCluster, **options: Any)
     page = await open_page("about:blank", **options)
     await goto_as(page, f"{next(iter(cluster)).url}/#/history", ADMIN_LOGIN, ADMIN_PASSWORD)
     return page
-
-
-async def show(page: Page, route: str) -> None:
-    """Navigate to an administration view and wait until it has rendered."""
-    await page.evaluate("(hash) => { location.hash = hash; }", f"#/admin/{route}")
-    await expect(page.locator(f".view-admin-{route.partition('?')[0]} h1")).to_be_visible()
-    await expect(page.locator("main [aria-busy]")).to_have_count(0)
-
-
-def dialog(page: Page) -> Locator:
-    """Locate the topmost open dialog."""
-    return page.locator("dialog[open]").last
-
-
-async def send(page: Page, name: str) -> None:
-    """Click the named button in the topmost dialog."""
-    await dialog(page).get_by_role("button", name=name, exact=True).click()
 
 
 async def test_admin_creates_space_with_seats_and_user_books_one(

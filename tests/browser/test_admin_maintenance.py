@@ -2,32 +2,23 @@
 
 from __future__ import annotations
 
-import pytest_asyncio
 from playwright.async_api import Page
 
 from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
-from tests.api.conftest import PASSWORD, Node
-from tests.api.test_calendars import book
-from tests.api.test_outbox import newest_place, settled
-from tests.api.test_webhooks import ALLOWING
+from tests.api.conftest import Node
+from tests.api.support.calendars import book
+from tests.api.support.outbox import newest_place, settled
+from tests.api.support.webhooks import ALLOWING
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, cell
 from tests.browser.conftest import OpenPage
-from tests.browser.pages import assert_accessible, goto_as, row_action
-from tests.browser.test_admin import dialog, send, show
+from tests.browser.pages import assert_accessible, row_action
+from tests.browser.support.admin import dialog, send, show
+from tests.browser.support.admin_maintenance import page
+
+__all__ = ["page"]
 
 NODE_CONFIG = ALLOWING
-
-
-@pytest_asyncio.fixture(loop_scope="session")
-async def page(node: Node, open_page: OpenPage) -> Page:
-    """Return a page logged in as `root`, a newly promoted administrator with a password, on an empty screen."""
-    user_id = await node.register("root")
-    answer = await node.post(f"/api/v1/admin/users/{user_id}/promote", None, await node.admin())
-    assert answer.status == 204
-    opened = await open_page("about:blank")
-    await goto_as(opened, str(node.client.make_url("/#/history")), "root", PASSWORD)
-    return opened
 
 
 async def test_admin_resends_and_deletes_undeliverable_notifications(

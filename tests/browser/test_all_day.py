@@ -8,15 +8,16 @@ from datetime import datetime
 
 from deskraft.api.core.views.people import FOLDED_LETTERS, search_key
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, id_of
-from tests.api.test_rooms import Office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS, id_of
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.owners import MONDAY, SUNDAY, TUESDAY, booked, called, own_screen, place, set_clock
 from tests.browser.pages import goto_as, row_action
-from tests.browser.test_every_view import go, routes
-from tests.browser.test_room_timeline import cell
+from tests.browser.support.all_day import office_with_admin_alice
+from tests.browser.support.every_view import go, routes
+from tests.browser.support.room_timeline import cell
 
 OVERLOADED = {"type": "urn:deskraft:problem:overloaded", "status": 429}
 # A time of day without AM or PM. Offsets from UTC and ISO timestamps do not count.
@@ -25,12 +26,6 @@ EVERYTHING_WRITTEN = """() => [...document.querySelectorAll("main *")].flatMap((
     ...[...node.childNodes].filter((child) => child.nodeType === Node.TEXT_NODE).map((child) => child.data),
     node.ariaLabel, node.title, node.matches("input.clock") ? node.value : "",
 ]).filter(Boolean).join("\\n")"""
-
-
-async def office_with_admin_alice(node):
-    office = await Office().open(node)
-    await called(node, office.admin, f"/api/v1/admin/users/{office.alice_id}/promote", {})
-    return office
 
 
 async def test_every_screen_waits_out_429_and_writes_times_and_seats_for_its_reader(node, open_page):

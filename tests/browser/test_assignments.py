@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.test_front_desk import id_of
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as, row_action
-from tests.browser.test_desk import at_the_desk
+from tests.browser.support.desk import at_the_desk
 
 
 @pytest.mark.parametrize(

@@ -26,8 +26,8 @@ from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, set_clock
 from tests.browser.pages import log_in
-from tests.browser.test_plan import office, scan
-from tests.integration.test_proxy import installed
+from tests.browser.support.plan import office, scan
+from tests.integration.support.proxy import installed
 
 PICTURE_WIDTH = "async (src) => { const image = Object.assign(new Image(), { src }); await image.decode(); return image.width; }"
 # Delivers a push message to the service worker and clicks its notification. Returns the icon's URL and the opened URL.

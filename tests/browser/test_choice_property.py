@@ -19,7 +19,7 @@ import pytest
 
 from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import good
+from tests.api.support.admin_spaces import good
 from tests.browser.assertions import WAIT_MS, expect
 from tests.browser.booking import bar, stage, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, TUESDAY, called

@@ -2,35 +2,21 @@
 
 from __future__ import annotations
 
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, open_day, repeat_until, set_hours
 from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import accept_dates, assert_accessible, row_action
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page as page
-from tests.browser.test_desk_plans import desk, submit
-from tests.browser.test_passes import require_passes
-from tests.browser.test_strict_space import expect_move_without_undo
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page as page
+from tests.browser.support.desk_hours import sell_hours
+from tests.browser.support.desk_plans import desk, submit
+from tests.browser.support.passes import require_passes
+from tests.browser.support.strict_space import expect_move_without_undo
 
 # A plan of `sell_hours` renews a second later, at midnight in the westernmost space.
 BEFORE_RENEWAL = "2026-12-21T23:59:59-05:00"
-
-
-async def sell_hours(node, plan=0):
-    """Charge desks by the hour, give Alice a plan of that many hours, and return her token."""
-    admin, alice = await node.admin(), await node.user()
-    await good(await node.patch(HQ, {"policy": {"passes_required": True, "desks_by_hour": True}}, admin))
-    if plan:
-        grant = {
-            "user_id": await id_of(node, alice),
-            "unit": "desk_hour",
-            "amount": plan,
-            "repeat": "monthly",
-        }
-        await called(node, admin, "/api/v1/admin/passes", grant)
-    return alice
 
 
 async def test_staff_sell_follow_and_stop_a_monthly_plan(node, open_page):

@@ -3,9 +3,9 @@
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked
 from tests.browser.pages import assert_accessible
-from tests.browser.test_admin import dialog, send, show
-from tests.browser.test_admin_maintenance import page
-from tests.client.test_seat_lists import INVALID_INPUTS, LISTS
+from tests.browser.support.admin import dialog, send, show
+from tests.browser.support.admin_maintenance import page
+from tests.client.support.seat_lists import INVALID_INPUTS, LISTS
 
 __all__ = ["page"]
 

@@ -2,41 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from playwright.async_api import Page
-
-from tests.api.conftest import PASSWORD, Node
-from tests.api.test_approval import require_approval
-from tests.api.test_front_desk import BOOKINGS, a_clerk
+from tests.api.conftest import Node
+from tests.api.support.approval import require_approval
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import MONDAY, booked, called, own_screen, place, set_clock
-from tests.browser.pages import accept_dates, assert_accessible, goto_as, row_action
-
-
-async def desk(node: Node, open_page: OpenPage, **options: Any) -> Page:
-    await a_clerk(node)
-    page = await open_page("about:blank", **options)
-    await set_clock(page, node)
-    await goto_as(
-        page,
-        str(node.client.make_url(f"/#/desk?space=hq&date={MONDAY}").with_host("127.0.0.1")),
-        "clerk",
-        PASSWORD,
-    )
-    await expect(page.locator(".desk [role=status]")).to_be_visible()
-    return page
-
-
-async def submit(page: Page) -> None:
-    await page.locator("dialog[open]").last.locator("form button:not([type=button])").click()
-
-
-async def places(node: Node, token: str) -> list[tuple[str, str]]:
-    items = (await (await node.get(BOOKINGS, token)).json())["items"]
-    return [(each["seat_id"], each["status"]) for each in items]
+from tests.browser.owners import MONDAY, booked, called, own_screen, place
+from tests.browser.pages import accept_dates, assert_accessible, row_action
+from tests.browser.support.desk_plans import desk, places, submit
 
 
 async def test_staff_manages_series_and_waitlist_of_user(node: Node, open_page: OpenPage) -> None:

@@ -8,8 +8,8 @@ import pytest
 from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.test_front_desk import a_clerk
-from tests.api.test_rooms import Office
+from tests.api.support.front_desk import a_clerk
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket
 from tests.browser.conftest import OpenPage

@@ -13,9 +13,9 @@ from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCl
 from tests.browser.assertions import expect
 from tests.browser.booking import date_of, set_hours, show_timeline, tile
 from tests.browser.conftest import OpenPage
-from tests.browser.layout import SPACE_TABS, view_paths
 from tests.browser.pages import Scheme, assert_accessible, assert_no_sideways_scroll, goto_as
 from tests.browser.people import PASSWORD
+from tests.browser.support.every_view import go, routes
 
 # Re-exported because the `cluster` fixture reads its arguments from the test module's `CLUSTER`.
 from tests.browser.world import CLUSTER as CLUSTER
@@ -28,36 +28,10 @@ WORDS = {
 }
 
 
-def routes() -> list[str]:
-    """Return the routes of all views declared in the JavaScript sources."""
-    spaces = [f"admin/space?id=loft&tab={tab}" for tab in SPACE_TABS]
-    account = ["account?part=notifications", "account?part=security"]
-    return sorted(view_paths() - {"admin/space"}) + spaces + account
-
-
 @pytest_asyncio.fixture(scope="module", loop_scope="session")
 async def world(cluster: ProcessCluster) -> World:
     """Fill the cluster with sample data, so that the views have content."""
     return await World.made(cluster)
-
-
-async def go(page: Page, route: str) -> None:
-    """Navigate to the route and wait until the previous view is gone and the new view has fully rendered."""
-    await page.evaluate(
-        """(hash) => {
-            document.querySelector(".view")?.setAttribute("data-before", "");
-            location.hash = hash;
-        }""",
-        f"#/{route}",
-    )
-    await expect(page.locator("[data-before]")).to_have_count(0)
-    view = page.locator(f".view-{route.partition('?')[0].replace('/', '-')}")
-    await expect(view.locator("h1").first).to_be_visible()
-    if route.partition("?")[0] == "book":
-        await expect(
-            view.locator(":is([role=gridcell], .book-tile, .book-desk, .week-day):visible").first
-        ).to_be_visible()
-    await expect(view.locator("[aria-busy=true]")).to_have_count(0)
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,8 @@ from playwright.async_api import Page
 
 from tests.api.conftest import PASSWORD, Node
 from tests.api.identity_provider import Visitor, identity_provider
-from tests.api.test_factors import POLICY, administrator, enrol, next_code
-from tests.api.test_passkeys import enrol as add_passkey
+from tests.api.support.factors import POLICY, administrator, enrol, next_code
+from tests.api.support.passkeys import enrol as add_passkey
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock

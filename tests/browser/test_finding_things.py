@@ -1,11 +1,11 @@
 """Browser tests of what a view puts in sight: search matches, meeting titles, people in order, and the start time."""
 
-from tests.api.test_rooms import Office
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, booked, own_screen
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
-from tests.browser.test_desk_plans import desk
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
+from tests.browser.support.desk_plans import desk
 
 __all__ = ["page"]
 

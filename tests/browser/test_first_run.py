@@ -1,25 +1,19 @@
 """Browser tests of the setup wizard, from the configuration written by `deskraft init` to a member's first booking."""
 
 import re
-from contextlib import asynccontextmanager
 
 import pytest
 import pytest_asyncio
 
 from deskraft import scaffold
-from deskraft.api.auth.password_hashing import PasswordHasher
-from deskraft.api.server.bootstrap import bootstrap_cluster
-from deskraft.node.config.cluster_file import load_config
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from deskraft.statemachine.versions import VERSIONS
-from tests.api.conftest import CHEAP, CONFIG, PASSWORD, expect_problem
-from tests.api.test_locales import dictionary
-from tests.api.test_pictures import png
+from tests.api.conftest import PASSWORD, expect_problem
+from tests.api.support.locales import dictionary
+from tests.api.support.pictures import png
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
-from tests.browser.conftest import serving
-from tests.browser.owners import MONDAY, called, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, goto_as
+from tests.browser.owners import MONDAY, called
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
+from tests.browser.support.first_run import at_step, bootstrapped, managed_spaces, visit, visit_as_admin
 
 DRAWING = png(900, 500)
 OFFICES = {
@@ -28,47 +22,11 @@ OFFICES = {
 }
 
 
-@asynccontextmanager
-async def bootstrapped(replica, config_path, port):
-    """Yield an in-memory node bootstrapped like a new cluster: from the config file at rules version 1, then upgraded."""
-    replica.state.version = VERSIONS[0]
-    await bootstrap_cluster(replica, load_config(config_path).bootstrap, PasswordHasher(CHEAP), PASSWORD)
-    for version in VERSIONS[1:]:
-        await replica.execute(
-            RaiseVersion(version),
-            scope="up",
-            key=str(version),
-            fingerprint=b"",
-            session_id="",
-            timeout_seconds=1.0,
-        )
-    async with serving(replica, CONFIG, port) as node:
-        yield node
-
-
 @pytest_asyncio.fixture(loop_scope="session")
 async def fresh(replica, tmp_path, node_port):
     scaffold.write(tmp_path / "cluster.yml", ["127.0.0.1", "127.0.0.2", "127.0.0.3"], "desks", None)
     async with bootstrapped(replica, tmp_path / "cluster.yml", node_port) as node:
         yield node
-
-
-async def visit(node, open_page, url="/", **options):
-    page = await open_page("about:blank", timezone="Europe/Berlin", **options)
-    await set_clock(page, node)
-    await page.goto(str(node.client.make_url("/")) + url.removeprefix("/"))
-    return page
-
-
-async def visit_as_admin(node, open_page, route="", **options):
-    page = await open_page("about:blank", timezone="Europe/Berlin", **options)
-    await set_clock(page, node)
-    await goto_as(page, str(node.client.make_url("/")) + route, "admin", PASSWORD)
-    return page
-
-
-async def at_step(page, name):
-    await expect(page.locator(f"[data-step={name}]")).to_be_visible()
 
 
 async def go_on(page, to):
@@ -205,11 +163,6 @@ async def test_cluster_with_members_keeps_its_settings(fresh, open_page):
     settings = {"registration": "invitation", "directory": "everyone", "default_shown_to": "groups"}
     await fresh.patch("/api/v1/admin/settings", settings, await fresh.admin())
     assert await set_up_coworking(fresh, open_page) == settings
-
-
-async def managed_spaces(node):
-    items = (await (await node.get("/api/v1/admin/spaces", await node.admin())).json())["items"]
-    return [each["space"] for each in items]
 
 
 async def test_going_back_in_setup_wizard_edits_new_space_and_booked_default_space_is_retired(

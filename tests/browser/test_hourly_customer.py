@@ -1,14 +1,15 @@
 """Browser tests of a coworking's customer, who books by the hour on a phone: where, when, and on what terms."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_rooms import Office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, stage, start_chip, tile
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import log_in
-from tests.browser.test_responsive_layout import at_home
+from tests.browser.support.hourly_customer import add_annex
+from tests.browser.support.responsive_layout import at_home
 
 DESKS = ("A1", "A2", "A3", "B1")
 
@@ -149,13 +150,6 @@ async def test_visitors_hours_survive_her_login(node, open_page):
     await log_in(page, "alice", PASSWORD)
     await expect(page.get_by_text("More options")).to_be_visible()
     await expect_hours(page, "14:00", "16:00")
-
-
-async def add_annex(node, slot_minutes=60):
-    """Add a second coworking, which closes two hours before the first."""
-    hours = {"timezone": "Europe/Moscow", "opens": "08:00", "closes": "20:00", "slot_minutes": slot_minutes}
-    space = {"id": "annex", "name": "Annex", "seats": [{"id": "N1", "label": "N1"}], **hours}
-    await called(node, await node.admin(), "/api/v1/admin/spaces", space)
 
 
 async def test_hours_survive_a_reload_a_new_space_and_a_change_of_space(node, open_page):

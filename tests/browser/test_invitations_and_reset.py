@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.api.conftest import Node, expect_problem
-from tests.api.test_password_recovery import NEW, mailed, reached
-from tests.api.test_registration import sends_mail
+from tests.api.support.password_recovery import NEW, mailed, reached
+from tests.api.support.registration import sends_mail
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock

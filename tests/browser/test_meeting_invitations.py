@@ -9,14 +9,14 @@ from datetime import datetime
 
 from scripts.tools.servers.mail_server import mail_server
 from tests.api.conftest import PASSWORD
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_meeting_emails import ROOMS, Team
-from tests.api.test_series_changes import starts, take, wait_until
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.meeting_emails import ROOMS, Team
+from tests.api.support.series_changes import starts, take, wait_until
 from tests.browser.assertions import expect
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
-from tests.browser.test_desk_plans import submit
-from tests.browser.test_meeting_series import book_weekly, closed
+from tests.browser.support.desk_plans import submit
+from tests.browser.support.meeting_series import book_weekly, closed
 
 EVERYONE = ("alice", "bob", "carol", "vera")
 

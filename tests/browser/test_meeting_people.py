@@ -1,14 +1,14 @@
 """Browser tests of meeting attendees: colleague search, attendee notifications, and visitors at the front desk."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import good
-from tests.api.test_directory import LISTING, SETTINGS
-from tests.api.test_rooms import Office
+from tests.api.support.admin_spaces import good
+from tests.api.support.directory import LISTING, SETTINGS
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, called, own_screen, place, set_clock
 from tests.browser.pages import goto_as
-from tests.browser.test_room_timeline import cell
-from tests.browser.test_rooms import look
+from tests.browser.support.room_timeline import cell
+from tests.browser.support.rooms import look
 
 
 async def test_attendee_search_explains_empty_result(node, open_page):

@@ -1,35 +1,15 @@
 """Browser tests of a weekly meeting: booking it, then moving, editing, declining and cancelling its dates."""
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS, id_of
-from tests.api.test_rooms import Office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS, id_of
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import accept_dates, goto_as, row_action, unfold_dates
-from tests.browser.test_desk_plans import submit
-from tests.browser.test_room_timeline import cell
-from tests.browser.test_rooms import invite, look, repeat
-
-
-async def closed(page):
-    await expect(page.locator("dialog[open]")).to_have_count(0)
-
-
-async def book_weekly(page, room, time, title, weeks, members=(), guests=()):
-    """Book a weekly meeting from the Rooms screen, then navigate to "My bookings"."""
-    await cell(page, room, time).click()
-    await page.locator("dialog [name=subject]").fill(title)
-    for kind, names in (("member", members), ("guest", guests)):
-        for name in names:
-            await invite(page, name, kind)
-    await repeat(page, weeks)
-    await submit(page)
-    await accept_dates(page)
-    await expect(cell(page, room, time)).to_have_text(title)
-    await page.evaluate("location.hash = '#/mine'")
-    await unfold_dates(page)
-    await expect(page.locator("[data-booking]")).to_have_count(weeks)
+from tests.browser.support.desk_plans import submit
+from tests.browser.support.meeting_series import book_weekly, closed
+from tests.browser.support.rooms import invite, look
 
 
 async def move(page, row, time, scope):

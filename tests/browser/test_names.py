@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from tests.api.conftest import PASSWORD, Node
-from tests.api.test_display_names import register
+from tests.api.support.display_names import register
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.test_desk import act, at_the_desk, row
+from tests.browser.support.desk import act, at_the_desk, row
 
 VARIANTS = [("en", "desktop"), pytest.param("ru", "phone", marks=pytest.mark.nightly)]
 

@@ -1,11 +1,11 @@
 """Browser tests of views that follow a change of spaces, passes or limits without a reload."""
 
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, set_hours, tile
 from tests.browser.owners import MONDAY, called, own_screen
-from tests.browser.test_desk_plans import desk
+from tests.browser.support.desk_plans import desk
 
 
 async def test_first_room_and_new_space_appear(node, open_page):

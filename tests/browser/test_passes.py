@@ -5,16 +5,17 @@ from __future__ import annotations
 import re
 
 from tests.api.conftest import Node
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, open_day, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
-from tests.browser.test_desk_plans import desk, submit
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
+from tests.browser.support.desk_plans import desk, submit
+from tests.browser.support.passes import require_passes
 
 __all__ = ["page"]
 
@@ -60,15 +61,6 @@ async def test_member_sees_pass_cost_balance_and_ledger(node: Node, open_page: O
     await expect(page.locator("[data-balance]")).to_contain_text("0 desk days")
     await expect(page.locator("[data-line]")).to_have_count(2)
     await assert_accessible(page)
-
-
-async def require_passes(node: Node, days: int) -> str:
-    """Make the space `hq` require passes, grant Alice `days` desk days, and return her token."""
-    admin, alice = await node.admin(), await node.user()
-    await good(await node.patch(HQ, {"policy": {"passes_required": True}}, admin))
-    grant = {"user_id": await id_of(node, alice), "unit": "day", "amount": days}
-    await called(node, admin, "/api/v1/admin/passes", grant)
-    return alice
 
 
 async def test_front_desk_shows_pass_cost_for_selected_member(node: Node, open_page: OpenPage) -> None:

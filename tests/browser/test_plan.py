@@ -2,24 +2,21 @@
 
 from __future__ import annotations
 
-import random
-import zlib
 from base64 import b64encode
-from struct import pack
 
 import pytest
 
 from deskraft.statemachine.limits import MAX_PICTURE_BYTES
-from tests.api.test_pictures import chunk, png
+from tests.api.support.pictures import png
 from tests.browser.assertions import expect
 from tests.browser.owners import TUESDAY, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
+from tests.browser.support.plan import SPACES, office, scan
 
 __all__ = ["page"]
 
-SPACES = "/api/v1/admin/spaces"
 SCRIPTED = b"""<svg xmlns="http://www.w3.org/2000/svg" width="800" height="400" onload="document.title = 'pwned'">
 <script>document.title = "pwned"</script><path d="M400 0v300" stroke="#333" stroke-width="8"/></svg>"""
 # Returns each desk's rectangle as left, top, width and height, as fractions of the background drawing's width.
@@ -41,20 +38,6 @@ OVERFLOWING = """() => [...document.querySelectorAll(".book-desk")].filter((desk
       !rect.isPointInFill(new DOMPoint(...at).matrixTransform(text.getScreenCTM()).matrixTransform(back)));
   });
 }).map((desk) => desk.textContent)"""
-
-
-async def office(node, labels, changes=()):
-    """Create the space `plan` with desks D1, D2, … labelled `labels`, apply `changes` to them, and return the administrator's token."""
-    admin = await node.admin()
-    seats = [{"id": f"D{number}", "label": label} for number, label in enumerate(labels, 1)]
-    hours = {"timezone": "Europe/Moscow", "opens": "08:00", "closes": "20:00", "slot_minutes": 60}
-    assert (
-        await node.post(SPACES, {"id": "plan", "name": "Plan", **hours, "seats": seats}, admin)
-    ).status == 201
-    if changes:
-        body = {"change": [{"id": f"D{number}", **each} for number, each in enumerate(changes, 1)]}
-        assert (await node.post(f"{SPACES}/plan/seat-changes", body, admin)).status == 200
-    return admin
 
 
 async def stored(node):
@@ -85,14 +68,6 @@ async def drag(page, start, end):
 async def middle(locator):
     box = await locator.evaluate("(each) => each.getBoundingClientRect().toJSON()")
     return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
-
-
-def scan():
-    """Return a 1200 × 600 PNG of random noise, too large to upload in one request even when compressed."""
-    noise = random.Random(1)
-    rows = b"".join(b"\0" + noise.randbytes(1200) for _ in range(600))
-    head = chunk(b"IHDR", pack(">IIBBBBB", 1200, 600, 8, 0, 0, 0, 0))
-    return b"\x89PNG\r\n\x1a\n" + head + chunk(b"IDAT", zlib.compress(rows, 1)) + chunk(b"IEND", b"")
 
 
 async def test_forty_desks_are_placed_on_drawing_and_saved_together(node, page):

@@ -10,7 +10,7 @@ from tests.browser.booking import bar, stage, start_chip, tile
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import SUNDAY, TUESDAY, called, own_screen
 from tests.browser.pages import skip_random_delays
-from tests.browser.test_responsive_layout import at_home
+from tests.browser.support.responsive_layout import at_home
 
 WINDOWS = {"desktop": (1280, 800), "phone": (390, 844)}
 WATCH = """() => {

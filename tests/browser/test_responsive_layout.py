@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from playwright.async_api import Page
-
 from tests.api.conftest import PASSWORD, Node
 from tests.browser.assertions import expect
-from tests.browser.booking import bar, cell, stage, start_chip, tile
+from tests.browser.booking import bar, cell, start_chip, tile
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import TUESDAY, booked, called, own_screen, set_clock
+from tests.browser.owners import TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in, row_action
+from tests.browser.support.responsive_layout import at_home
 
 SEATS = 300
 SHOWN_AT_FIRST = 40
@@ -27,15 +24,6 @@ LARGE = {
     "slot_minutes": 60,
     "seats": [{"id": f"S{number:03}"} for number in range(1, SEATS + 1)],
 }
-
-
-async def at_home(node: Node, open_page: OpenPage, space: str, day: str, **visitor: Any) -> Page:
-    """Open the booking screen for a space and day as an anonymous visitor."""
-    page = await open_page("about:blank", **visitor)
-    await set_clock(page, node)
-    await page.goto(str(node.client.make_url(f"/#/book?space={space}&date={day}")))
-    await expect(stage(page)).to_have_attribute("data-day", f"{space} {day}")
-    return page
 
 
 async def test_large_space_on_phone_lists_free_seats_first(node: Node, open_page: OpenPage) -> None:

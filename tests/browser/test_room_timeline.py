@@ -1,17 +1,14 @@
 """Browser tests of the rooms timeline: booking by mouse, keyboard and touch, live updates, "Now", and nearest free times."""
 
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_rooms import Office
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.owners import MONDAY, SUNDAY, own_screen, place
 from tests.browser.pages import row_action
-from tests.browser.test_desk_plans import submit
-from tests.browser.test_rooms import look
-
-
-def cell(page, room, time):
-    return page.locator(f"tr[data-seat={room}] td[data-time='{time}']")
+from tests.browser.support.desk_plans import submit
+from tests.browser.support.room_timeline import cell
+from tests.browser.support.rooms import look
 
 
 async def own_meetings(office):

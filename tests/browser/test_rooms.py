@@ -5,30 +5,19 @@ from datetime import date, timedelta
 import pytest
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import BOOKINGS
-from tests.api.test_rooms import Office
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import BOOKINGS
+from tests.api.support.rooms import Office
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, set_hours, show_timeline, start_chip, tile
 from tests.browser.owners import MONDAY, own_screen, set_clock
 from tests.browser.pages import (
     accept_dates,
-    assert_accessible,
-    assert_no_sideways_scroll,
     goto_as,
     row_action,
 )
-from tests.browser.test_desk_plans import submit
-
-
-async def invite(page, text, kind):
-    await page.locator("dialog [name=attendee]").fill(text)
-    await page.locator(f"dialog [data-offer={kind}]").click()
-
-
-async def repeat(page, times, rule="FREQ=WEEKLY;INTERVAL=1"):
-    await page.locator("dialog [name=repeat]").select_option(rule)
-    await page.locator("dialog [name=times]").select_option(str(times))
+from tests.browser.support.desk_plans import submit
+from tests.browser.support.rooms import invite, look, repeat
 
 
 async def draw_plan(node, office):
@@ -39,11 +28,6 @@ async def draw_plan(node, office):
 
 def on_plan(page, seat):
     return page.locator(".book-desk", has_text=seat)
-
-
-async def look(page):
-    await assert_accessible(page)
-    await assert_no_sideways_scroll(page)
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,8 @@ from tests.browser.booking import bar
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
 
 __all__ = ["page"]
 

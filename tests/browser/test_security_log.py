@@ -10,8 +10,8 @@ from tests.api.conftest import PASSWORD, Node
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.pages import assert_accessible
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
 
 __all__ = ["page"]
 

@@ -2,16 +2,16 @@
 
 import openpyxl
 
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
-from tests.browser.test_desk_plans import desk, places, submit
-from tests.browser.test_passes import require_passes
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
+from tests.browser.support.desk_plans import desk, places, submit
+from tests.browser.support.passes import require_passes
 
 __all__ = ["page"]
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.api.conftest import Node
-from tests.api.test_factors import ME, access_token, administrator
+from tests.api.support.factors import ME, access_token, administrator
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import own_screen

@@ -10,13 +10,13 @@ import yaml
 
 from deskraft.demo import SAMPLE
 from tests.api.conftest import PASSWORD
-from tests.api.test_personal_invitations import STAFF, import_people
-from tests.api.test_registration import sends_mail
+from tests.api.support.personal_invitations import STAFF, import_people
+from tests.api.support.registration import sends_mail
 from tests.browser.assertions import expect
 from tests.browser.booking import open_day
 from tests.browser.owners import MONDAY
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, log_in
-from tests.browser.test_first_run import at_step, bootstrapped, managed_spaces, visit, visit_as_admin
+from tests.browser.support.first_run import at_step, bootstrapped, managed_spaces, visit, visit_as_admin
 
 MAX_ACTIONS = 35
 NAMES = ("Ada", "Boris", "Carla", "Dmitri", "Elena", "Farid", "Greta", "Hugo", "Ines", "Jonas")

@@ -2,32 +2,22 @@
 
 import pytest
 
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import id_of
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, repeat_until, set_hours, tile
 from tests.browser.owners import MONDAY, TUESDAY, booked, called, own_screen, place
 from tests.browser.pages import accept_dates, assert_accessible, row_action
-from tests.browser.test_passes import require_passes
+from tests.browser.support.passes import require_passes
+from tests.browser.support.strict_space import expect_move_without_undo, set_policy
 
 DAY_MINUTES = 24 * 60
-
-
-async def set_policy(node, **policy):
-    await good(await node.patch(HQ, {"policy": policy}, await node.admin()))
 
 
 async def move_to(page, date):
     await row_action(page.locator("[data-booking]"), "move")
     await page.get_by_label("Another date").fill(date)
     await page.get_by_role("dialog").get_by_role("button", name="Move", exact=True).tap()
-
-
-async def expect_move_without_undo(page):
-    """The text is read once, because a retrying assertion would pass when the toast expires."""
-    text = await page.locator(".toast").text_content()
-    assert "Moved" in text
-    assert "Undo" not in text
 
 
 async def test_move_past_the_deadline_asks_first_and_offers_no_undo(node, open_page):

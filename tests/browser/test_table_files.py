@@ -12,8 +12,8 @@ import openpyxl
 from deskraft.api.core.spreadsheet import with_guards
 from tests.browser.assertions import expect
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
-from tests.browser.test_admin import show
-from tests.browser.test_admin_maintenance import page
+from tests.browser.support.admin import show
+from tests.browser.support.admin_maintenance import page
 
 __all__ = ["page"]
 

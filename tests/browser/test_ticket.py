@@ -3,16 +3,16 @@
 import pytest
 
 from tests.api.conftest import PASSWORD
-from tests.api.test_admin_spaces import HQ, good
-from tests.api.test_front_desk import id_of
-from tests.api.test_who_is_in import show_to
+from tests.api.support.admin_spaces import HQ, good
+from tests.api.support.front_desk import id_of
+from tests.api.support.who_is_in import show_to
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, expect_hours, set_hours, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, SUNDAY, TUESDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, log_out, row_action
-from tests.browser.test_desk_hours import sell_hours
-from tests.browser.test_responsive_layout import at_home
-from tests.browser.test_strict_space import set_policy
+from tests.browser.support.desk_hours import sell_hours
+from tests.browser.support.responsive_layout import at_home
+from tests.browser.support.strict_space import set_policy
 
 SMALL_PHONE = {"width": 390, "height": 664}
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
-from tests.api.test_rooms import Office
-from tests.api.test_sample_member import add_sample_member
+from tests.api.support.rooms import Office
+from tests.api.support.sample_member import add_sample_member
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock

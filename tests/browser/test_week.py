@@ -12,9 +12,9 @@ import pytest_asyncio
 from playwright.async_api import Locator, Page
 
 from tests.api.conftest import Node
-from tests.api.test_passes import Office
-from tests.api.test_week import SETTINGS, change_seats
-from tests.api.test_who_is_in import VISIBILITY, show_to
+from tests.api.support.passes import Office
+from tests.api.support.week import SETTINGS, change_seats
+from tests.api.support.who_is_in import VISIBILITY, show_to
 from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, stage, start_chip
 from tests.browser.conftest import OpenPage

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from tests.client.fake import BOOKING, FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
-from tests.client.test_users import deskraft
+from tests.client.support.cli import Shell, shell
+from tests.client.support.users import deskraft
 
 __all__ = ["deskraft", "shell"]
 

@@ -15,7 +15,7 @@ from aiohttp import web
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
 
 __all__ = ["shell"]
 

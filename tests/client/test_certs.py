@@ -12,7 +12,7 @@ from deskraft.console import main
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.transport.certificates import Certificates
-from tests.node.test_config import GOOD
+from tests.node.support.config import GOOD
 
 
 def certs(*arguments: str) -> Result:

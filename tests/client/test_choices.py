@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, no_content, ok, problem
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
 
 __all__ = ["shell"]
 

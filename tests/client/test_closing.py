@@ -9,7 +9,7 @@ import pytest
 
 from deskraft.client._async_client import Client
 from tests.client.fake import SPACE, fake_node, ok
-from tests.node.test_member import until
+from tests.node.support.member import until
 
 
 @pytest.fixture

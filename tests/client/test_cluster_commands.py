@@ -14,7 +14,7 @@ from deskraft.client.cli.commands.cluster import indexing
 from deskraft.client.cli.commands.cluster import members as operating
 from deskraft.console import main
 from tests.client.fake import FakeNode, cluster, free_url, ok, problem
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
 
 __all__ = ["shell"]
 

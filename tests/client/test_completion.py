@@ -9,8 +9,8 @@ import pytest
 
 from deskraft.client.cli.completion import COMPLETE_SECONDS
 from tests.client.fake import BOOKING, SPACE, FakeNode, free_url, ok, problem, tokens
-from tests.client.test_cli import DAY, Shell
-from tests.client.test_sinks import SINK, letter
+from tests.client.support.cli import DAY, Shell
+from tests.client.support.sinks import SINK, letter
 
 
 class Tab:

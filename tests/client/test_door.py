@@ -7,8 +7,8 @@ from pathlib import Path
 from aiohttp import web
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
-from tests.client.test_users import deskraft
+from tests.client.support.cli import Shell, shell
+from tests.client.support.users import deskraft
 
 __all__ = ["deskraft", "shell"]
 

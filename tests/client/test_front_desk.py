@@ -7,8 +7,8 @@ import json
 from aiohttp import web
 
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok, problem
-from tests.client.test_cli import ALTERNATIVE, Shell, shell
-from tests.client.test_users import ANN, USERS, deskraft
+from tests.client.support.cli import ALTERNATIVE, Shell, shell
+from tests.client.support.users import ANN, USERS, deskraft
 
 __all__ = ["deskraft", "shell"]
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
-from tests.client.test_spaces import HQ, MANAGED, SPACE, change, good
-from tests.client.test_users import ANN, USERS, deskraft
+from tests.client.support.cli import Shell, shell
+from tests.client.support.spaces import HQ, MANAGED, SPACE, change, good
+from tests.client.support.users import ANN, USERS, deskraft
 
 __all__ = ["deskraft", "shell"]
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from tests.client.fake import FakeNode, no_content, ok
-from tests.client.test_cli import Shell, shell
-from tests.client.test_webhooks import HOOK, HOOKS, SECRET
+from tests.client.support.cli import Shell, shell
+from tests.client.support.webhooks import HOOK, HOOKS, SECRET
 
 __all__ = ["shell"]
 

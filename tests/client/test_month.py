@@ -3,7 +3,7 @@
 from aiohttp import web
 
 from tests.client.fake import ok
-from tests.client.test_cli import shell
+from tests.client.support.cli import shell
 
 __all__ = ["shell"]
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
 
 __all__ = ["shell"]
 

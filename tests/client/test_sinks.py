@@ -9,31 +9,13 @@ import pytest
 
 from deskraft.client._sync_client import Client
 from tests.client.fake import FakeNode, no_content, ok, problem, tokens
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
+from tests.client.support.sinks import SINK, letter
 
 __all__ = ["shell"]
 
 SINKS = "/api/v1/admin/sinks"
 MAIL = f"{SINKS}/mail"
-AT = "2026-11-22T12:00:00.000+00:00"
-SINK: dict[str, Any] = {
-    "id": "mail",
-    "kind": "mail",
-    "state": "active",
-    "created_at": AT,
-    "cursor": "12.0",
-    "behind": 3,
-    "held": 1,
-    "dead_letters": 2,
-    "delivered": 7,
-    "missed": 0,
-    "dropped": 0,
-    "troubled_since": AT,
-    "why": "no connection",
-    "next_attempt_at": AT,
-    "revision": "12.1",
-    "something_new": True,
-}
 HOOK_ID = "019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d"
 HEALTHY: dict[str, Any] = SINK | {
     "id": HOOK_ID,
@@ -45,11 +27,6 @@ HEALTHY: dict[str, Any] = SINK | {
     "next_attempt_at": None,
     "url": "https://example.org/hook",
 }
-
-
-def letter(event_id: str) -> dict[str, Any]:
-    event = {"id": event_id, "type": "deskraft.booking.confirmed", "subject": "bookings/b1"}
-    return {"id": event_id, "attempts": 12, "at": AT, "why": "answered 500", "event": event}
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import pytest
 from deskraft.demo import launcher
 from tests.client.conftest import node_in_thread
 from tests.client.fake import cluster, free_url, ok, problem, tokens
-from tests.client.test_cli import shell
+from tests.client.support.cli import shell
 
 __all__ = ["shell"]
 

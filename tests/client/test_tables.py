@@ -10,8 +10,8 @@ import pytest
 
 from deskraft.client.admin import import_jobs
 from tests.client.fake import FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
-from tests.client.test_spaces import HQ, change, deskraft, good
+from tests.client.support.cli import Shell, shell
+from tests.client.support.spaces import HQ, change, deskraft, good
 
 __all__ = ["deskraft", "shell"]
 

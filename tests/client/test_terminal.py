@@ -16,7 +16,7 @@ from deskraft.client.cli import terminal
 from deskraft.client.cli.terminal import printable
 from deskraft.console import main
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
 
 __all__ = ["shell"]
 

@@ -9,7 +9,7 @@ import pytest
 
 from deskraft.wire.typed import parse_clock, parse_clock_range, parse_day
 from tests.client.fake import BOOKING, SPACE, FakeNode, ok
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
 
 __all__ = ["shell"]
 

@@ -12,30 +12,13 @@ import pytest
 from aiohttp import web
 
 from tests.client.fake import BOOKING, FakeNode, ok, problem
-from tests.client.test_cli import Shell, shell
+from tests.client.support.cli import Shell, shell
+from tests.client.support.users import ANN, AT, USERS, deskraft
 
-__all__ = ["shell"]
+__all__ = ["deskraft", "shell"]
 
-USERS = "/api/v1/admin/users"
-AT = "2026-11-22T12:00:00.000+00:00"
-ANN: dict[str, Any] = {
-    "id": "u-1",
-    "login": "annie",
-    "role": "user",
-    "created_at": AT,
-    "blocked_at": None,
-    "password_change_needed": False,
-    "sessions": 1,
-    "staff_of": [],
-}
+
 LOGIN = {"id": "s-1", "created_at": AT, "refreshed_at": AT, "expires_at": AT, "current": True}
-
-
-@pytest.fixture
-def deskraft(shell: Shell) -> Shell:
-    """Return a CLI runner logged in as the administrator."""
-    assert shell("login", "admin").exit_code == 0
-    return shell
 
 
 @pytest.mark.parametrize("name", ["block", "unblock", "end-sessions", "promote", "demote"])

@@ -35,8 +35,8 @@ from tests.node import (
     test_requests,
     test_requests_during_snapshot_install,
 )
-from tests.node.test_collector import Walked, walked
-from tests.node.test_member import Trio, trio
+from tests.node.support.collector import Walked, walked
+from tests.node.support.member import Trio, trio
 from tests.skipped_waits import skipped_waits
 
 __all__ = ["real_clock_afterwards", "skipped_waits", "trio", "walked"]

@@ -7,8 +7,8 @@ from deskraft.statemachine.accounts.users.model import User
 from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.outcomes import Remembered
 from deskraft.statemachine.spaces.spaces.model import Seat, Space
-from tests.docs.test_docs import ROOT, page
-from tests.docs.test_one_booking import definition
+from tests.docs.support.docs import ROOT, page
+from tests.docs.support.one_booking import definition
 
 DESIGN = "design.ru.md"
 RECORDS = {record.__name__: record for record in (User, Session, Space, Seat, Booking, Remembered)}

@@ -19,25 +19,10 @@ import pytest
 
 from scripts import make_api_samples
 from scripts.tools.chaos import recorded
+from tests.docs.support.docs import DOCS, PAGES, ROOT, TOP_LEVEL, page
 
-ROOT = Path(__file__).resolve().parents[2]
-DOCS = ROOT / "docs"
-PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
-TOP_LEVEL = {
-    *("README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"),
-    *("cluster.yml", "pyproject.toml"),
-    *(".ci", ".editorconfig", ".github", ".gitattributes", ".gitignore", ".pre-commit-config.yaml"),
-    # These files configure the web page's linters.
-    *("biome.json", "package.json", "package-lock.json", "tsconfig.json"),
-    *("api", "client", "deploy", "deskraft", "docs", "node", "scripts", "statemachine", "tests"),
-}
 _FENCED = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
-
-
-def page(name: str) -> str:
-    (found,) = DOCS.rglob(name)
-    return found.read_text(encoding="utf-8")
 
 
 @cache
@@ -176,8 +161,8 @@ def test_api_samples_match_real_cluster() -> None:
 
 def test_reliability_page_matches_recorded_chaos_test_results() -> None:
     """The figures in docs/operating/reliability.md must be generated from the current records, by `./scripts/chaos --draw`."""
-    for page in recorded.PAGES:
-        text = page.read_text(encoding="utf-8")
+    for file in recorded.PAGES:
+        text = file.read_text(encoding="utf-8")
         assert recorded.draw(text) == text
 
 

@@ -3,24 +3,13 @@
 import ast
 import re
 import sys
-from pathlib import Path
 
 from scripts.tools.scenarios.__main__ import main as play
+from tests.docs.support.one_booking import ROOT, definition
 
-ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/internals/one-booking.md"
 # (qualified name, file) for each link such as [`Core.propose`](../../node/raft/core.py)
 LINKS = re.findall(r"\[`([\w.]+)`\]\(\.\./\.\./(\S+?\.py)\)", PAGE.read_text(encoding="utf-8"))
-
-
-def definition(name, file):
-    """Return the syntax node of the class, function or method, or None if the file does not define it."""
-    node = ast.parse((ROOT / file).read_text(encoding="utf-8"))
-    for part in name.split("."):
-        node = next(
-            (child for child in getattr(node, "body", ()) if getattr(child, "name", "") == part), None
-        )
-    return node
 
 
 def test_each_linked_name_is_defined_in_linked_file():

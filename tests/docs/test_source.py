@@ -75,6 +75,14 @@ def test_imports_form_no_cycle() -> None:
     TopologicalSorter({name: graph.find_modules_directly_imported_by(name) for name in current}).prepare()
 
 
+def test_no_module_imports_a_test_module() -> None:
+    """Shared fixtures and builders belong in the `support` package beside the tests."""
+    graph = grimp.build_graph("tests", cache_dir=None)
+    test_modules = [name for name in graph.modules if ".test_" in name]
+    assert __name__ in test_modules
+    assert [name for name in test_modules if graph.find_modules_that_directly_import(name)] == []
+
+
 def test_definitions_named_in_contributing_guide_exist() -> None:
     text = (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8")
     places = re.findall(r"`(\w+)` in `([\w/]+\.(?:py|js))`", text)

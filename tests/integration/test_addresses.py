@@ -10,7 +10,7 @@ import pytest
 
 from deskraft.node.config.authority import Authority
 from scripts.tools.cluster.cluster import ended, running_cluster
-from tests.integration.test_backup import booked, deskraft
+from tests.integration.support.backup import booked, deskraft
 
 
 async def test_cluster_runs_on_ipv6_with_tls(tmp_path: Path) -> None:

@@ -22,7 +22,6 @@ from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup import restore_cluster
 from deskraft.node.storage.backup_key import RecoveryKey
-from scripts.tools.chaos.faults.archive import archive_metrics
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
@@ -31,9 +30,9 @@ from scripts.tools.cluster.cluster import (
     ProcessCluster,
     running_cluster,
 )
+from tests.integration.support.archive import WAIT_SECONDS, metric_reaches
 
 PASSWORD = "a long pass phrase"
-WAIT_SECONDS = 60.0
 
 
 def all_bytes(node: NodeProcess) -> bytes:
@@ -46,13 +45,6 @@ def all_bytes(node: NodeProcess) -> bytes:
                 with suppress(zlib.error):
                     found.append(zlib.decompressobj().decompress(data[start.start() :]))
     return b"".join(found)
-
-
-async def metric_reaches(cluster: ProcessCluster, node: NodeProcess, name: str, value: int) -> None:
-    async def reached() -> bool:
-        return (await archive_metrics(cluster, node)).get(name) == value
-
-    await cluster.wait_until(reached, WAIT_SECONDS, f"{name} of {node.id} is not {value}")
 
 
 async def everybody_shows(cluster: ProcessCluster, login: str, ids: list[str]) -> None:

@@ -18,8 +18,8 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.cluster.backups.model import BackupSchedule
 from scripts.tools.cluster.cluster import running_cluster, with_constants
 from scripts.tools.servers import s3_server
-from tests.integration.test_backup import BACKUP_SECONDS, booked, deskraft
-from tests.node.test_scheduled_backups import HOUR_MS, KEY, FakeHost, made
+from tests.integration.support.backup import BACKUP_SECONDS, booked, deskraft
+from tests.node.support.scheduled_backups import HOUR_MS, KEY, FakeHost, made
 
 
 def credentials(path: Path, secret: str) -> Path:

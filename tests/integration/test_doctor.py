@@ -7,7 +7,7 @@ from pathlib import Path
 
 from scripts.tools.cluster.cluster import ADMIN_PASSWORD, running_cluster
 from scripts.tools.release import fixtures
-from tests.integration.test_backup import booked, deskraft
+from tests.integration.support.backup import booked, deskraft
 
 
 async def test_doctor_reports_dead_node_and_support_bundle_omits_secrets(tmp_path: Path) -> None:

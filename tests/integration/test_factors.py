@@ -14,7 +14,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ProcessCluster, running_cluster
-from tests.integration.test_backup import deskraft
+from tests.integration.support.backup import deskraft
 
 PATIENCE_SECONDS = 60.0
 

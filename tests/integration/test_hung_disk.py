@@ -17,7 +17,7 @@ from scripts.tools.chaos.faults.stage import FOR_EVER, missing_tracing, traced
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, NodeProcess, running_cluster
 from scripts.tools.cluster.raw import Raw
-from tests.integration.test_archive import metric_reaches
+from tests.integration.support.archive import metric_reaches
 
 ROUTES = "pwritev2,fdatasync,fsync"
 REPLACED_SECONDS = 3.0

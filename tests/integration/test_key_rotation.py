@@ -16,9 +16,9 @@ from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.servers.receiver import receiving
-from tests.api.test_keys import verified
-from tests.api.test_service_accounts import GRANT, form_of
-from tests.integration.test_backup import deskraft
+from tests.api.support.keys import verified
+from tests.api.support.service_accounts import GRANT, form_of
+from tests.integration.support.backup import deskraft
 
 
 @pytest.mark.nightly

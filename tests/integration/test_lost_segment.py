@@ -18,7 +18,7 @@ from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from scripts.tools.cluster.clocks import Clock
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
-from tests.integration.test_archive import WAIT_SECONDS, metric_reaches
+from tests.integration.support.archive import WAIT_SECONDS, metric_reaches
 
 
 @pytest.mark.timeout(300)

@@ -26,8 +26,8 @@ from scripts.tools.cluster.cluster import (
     running_cluster,
 )
 from scripts.tools.servers.receiver import receiving
-from tests.integration.test_backup import booked
-from tests.integration.test_reload import reloaded_by_signal
+from tests.integration.support.backup import booked
+from tests.integration.support.reload import reloaded_by_signal
 
 ADA = {"login": "ada", "password": "a long pass phrase"}
 KEY = "the-key-of-the-page"

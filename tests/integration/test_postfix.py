@@ -13,7 +13,7 @@ from deskraft.node.config.delivery import Smtp
 from deskraft.node.delivery.transports import Delivered, Rejected, Retry
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
 from scripts.tools.servers.postfix import WAIT_SECONDS, Postfix, running_postfix
-from tests.node.transports.test_smtp import MAIL, client_of
+from tests.node.transports.support.smtp import MAIL, client_of
 
 SENDER = "desk@example.org"
 REFUSE_SENDER = "smtpd_sender_restrictions = reject"

@@ -23,16 +23,15 @@ from scripts.tools.cluster.cluster import (
     running_cluster,
 )
 from scripts.tools.ports import free_ports
-from scripts.tools.servers.installed import program
 from scripts.tools.servers.proxies import (
     BROWSER,
     FILES,
     NAME,
     certificates,
     configuration,
-    path_of,
     proxy,
 )
+from tests.integration.support.proxy import PATIENCE_SECONDS, SLOW_SECONDS, installed, status_of
 
 PROXIES = [
     "nginx",
@@ -40,12 +39,6 @@ PROXIES = [
 ]
 ACCOUNT = {"login": "ada", "password": "a long pass phrase"}
 FORGED = {"Forwarded": "for=192.0.2.1", "X-Forwarded-For": "192.0.2.2"}
-PATIENCE_SECONDS = 60.0
-SLOW_SECONDS = 4.0  # Longer than the proxies' timeout for ordinary requests.
-
-
-def installed(name: str) -> str:
-    return path_of(name) or program(name)
 
 
 def apis_of(cluster: ProcessCluster) -> list[str]:
@@ -105,16 +98,6 @@ async def test_proxy_answers_while_node_hangs(tmp_path: Path, name: str) -> None
             assert await statuses("POST", "/book", 6) == {401}
         finally:
             hung.resume()
-
-
-async def status_of(people: aiohttp.ClientSession, method: str, path: str) -> int:
-    """Send a request once. Fail if it takes half of the proxies' long timeout."""
-    async with (
-        asyncio.timeout(PATIENCE_SECONDS / 2),
-        people.request(method, path, headers={"Idempotency-Key": "key"}) as answer,
-    ):
-        await answer.read()
-        return answer.status
 
 
 @pytest.mark.parametrize(

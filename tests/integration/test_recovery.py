@@ -12,7 +12,7 @@ from deskraft.client.receipts import compare
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
-from tests.integration.test_backup import booked, deskraft
+from tests.integration.support.backup import booked, deskraft
 
 INVITATIONS = "/api/v1/admin/invitations"
 TOKEN = {"name": "Script", "scopes": ["bookings:read"]}

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import signal
-from os import kill
 from pathlib import Path
 
 import pytest
@@ -16,28 +14,11 @@ from scripts.tools.cluster.cluster import (
     ADMIN_PASSWORD,
     LEADER_SECONDS,
     NodeProcess,
-    ProcessCluster,
     running_cluster,
 )
+from tests.integration.support.reload import NEW, reloaded_by_signal
 
-NEW = "another line of the secret file, long enough"
 BEHIND_A_PROXY = {"X-Forwarded-For": "192.0.2.7"}
-
-
-async def reloaded_by_signal(cluster: ProcessCluster, changed: str) -> None:
-    """Send SIGHUP to every node, and wait until each logs that it has reloaded the setting `changed`."""
-    before = {node.id: node.log.read_text(encoding="utf-8").count("event=reloaded") for node in cluster}
-    for node in cluster:
-        kill(node.pid, signal.SIGHUP)
-
-    async def is_reported() -> bool:
-        texts = {node.id: node.log.read_text(encoding="utf-8") for node in cluster}
-        return all(text.count("event=reloaded") > before[node_id] for node_id, text in texts.items())
-
-    await cluster.wait_until(is_reported, LEADER_SECONDS, "not every node reads its files again")
-    for node in cluster:
-        (last,) = [line for line in node.last_run() if "event=reloaded" in line][-1:]
-        assert f"changed={changed} " in last, last
 
 
 async def test_secret_rotation_keeps_users_logged_in(tmp_path: Path) -> None:

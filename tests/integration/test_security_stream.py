@@ -27,8 +27,8 @@ from scripts.tools.ports import free_ports
 from scripts.tools.servers.nats_server import nats_server
 from scripts.tools.servers.receiver import receiving
 from scripts.tools.servers.syslog_server import received, rsyslog
-from tests.integration.test_webhooks_and_broker import until
-from tests.node.transports.test_broker import delivery
+from tests.integration.support.webhooks_and_broker import until
+from tests.node.transports.support.broker import delivery
 
 CLOUD = {"type": "deskraft.security.not-me", "time": "2027-01-15T08:00:00.005Z", "data": {"a": "я\n9 <1>"}}
 REPORT = replace(delivery(1), cloud=CLOUD)

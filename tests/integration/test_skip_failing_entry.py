@@ -13,7 +13,7 @@ from deskraft.client._async_client import Client
 from deskraft.client.errors import Refused
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, ended, patched, running_cluster
 from scripts.tools.release import wheel
-from tests.integration.test_backup import booked
+from tests.integration.support.backup import booked
 
 PLANTED = """
 import time

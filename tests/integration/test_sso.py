@@ -23,7 +23,7 @@ from scripts.tools.cluster.cluster import (
 )
 from scripts.tools.ports import free_ports
 from tests.api.identity_provider import OIDC, Visitor
-from tests.integration.test_reload import NEW, reloaded_by_signal
+from tests.integration.support.reload import NEW, reloaded_by_signal
 
 SECRET = "a secret: with + and %"
 PATIENCE_SECONDS = 90

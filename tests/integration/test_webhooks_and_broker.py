@@ -6,10 +6,8 @@ signatures that the reference library accepts, and the broker must hold each eve
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import signal
-from collections.abc import Callable, Coroutine
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -32,10 +30,9 @@ from scripts.tools.cluster.cluster import (
 )
 from scripts.tools.servers.nats_server import NatsServer, nats_server
 from scripts.tools.servers.receiver import Behaviour, Received, Receiver, hang, receiving, responding
+from tests.integration.support.webhooks_and_broker import until
 
 NOTICE_SECONDS = 60.0  # The first retry comes within 6 s, and the second within 18 s.
-SOON_SECONDS = 30.0
-POLL_SECONDS = 0.1
 SHORT_PAUSES = """
 import functools
 from deskraft.node.delivery import sink_scheduler
@@ -50,18 +47,6 @@ def place_of(text: str) -> tuple[int, int]:
     """Parse an event id into a sortable (log index, position) tuple."""
     index, _, position = text.partition(".")
     return int(index), int(position)
-
-
-async def until(
-    reached: Callable[[], Coroutine[Any, Any, bool]], what: str, seconds: float = SOON_SECONDS
-) -> None:
-    """Poll until `reached` returns true. Raise AssertionError after `seconds`."""
-    try:
-        async with asyncio.timeout(seconds):
-            while not await reached():  # noqa: ASYNC110 - The condition changes in other processes, so it must be polled.
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise AssertionError(f"not within {seconds:g} s: {what}") from None
 
 
 async def feed_of(admin: Client) -> list[FeedEvent]:

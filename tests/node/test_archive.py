@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
@@ -15,33 +13,9 @@ from deskraft.node.archive.indexer import INDEX_NAME, Indexer
 from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from scripts.tools.model.builders import DAY_MS, SEATS, World
-from scripts.tools.small_limits import limited
+from tests.node.support.archive import archive, disk
 
-
-@pytest.fixture
-def disk(tmp_path: Path) -> Iterator[RealDisk]:
-    sizes = {
-        "deskraft.statemachine.limits.ARCHIVE_SEGMENT_ROWS": 4,
-        "deskraft.node.archive.segments.BLOCK_ROWS": 3,
-    }
-    with limited(sizes), closing(RealDisk(tmp_path)) as made:
-        yield made
-
-
-def archive(disk: RealDisk, ids: str = "abcdef") -> ArchiveView:
-    """Write an archive with one booking per character of `ids` to the disk, and return its view. The owners alternate between Ann and Bob."""
-    world = World()
-    world.do(RaiseVersion(2))
-    for number, name in enumerate(ids):
-        world.booked(name, SEATS[number], user=("ann", "bob")[number % 2])
-    world.now_ms += 9 * DAY_MS
-    world.batch()
-    for number, data in enumerate(segments.contents(disk, world.state.archive.view())):
-        segments.write(disk, number, data)
-    world.state.archive.release(len(ids))
-    return world.state.archive.view()
+__all__ = ["disk"]
 
 
 def found(disk: RealDisk, view: ArchiveView, ids: str) -> list[int]:

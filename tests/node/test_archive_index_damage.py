@@ -18,7 +18,7 @@ from deskraft.node.errors import StorageError
 from deskraft.node.storage.disk import RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView
 from scripts.tools.model.builders import FREE_CELL, SEATS
-from tests.node.test_archive import archive, disk
+from tests.node.support.archive import archive, disk
 
 __all__ = ["disk"]
 

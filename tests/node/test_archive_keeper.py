@@ -23,7 +23,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import DAY_MS, SEATS, World
 from scripts.tools.simulator.disk import LARGE_DISK_BYTES, SimDisk
 from scripts.tools.small_limits import limited
-from tests.statemachine.test_lost_segments import log_in_again
+from tests.statemachine.support.lost_segments import log_in_again
 
 FIRST, LAST = segments.name_of(0), segments.name_of(1)
 CHUNK_BYTES = 50

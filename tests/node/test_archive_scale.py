@@ -22,7 +22,7 @@ from deskraft.node.sequences import Pause, Sequence
 from deskraft.node.storage.disk import WRITEBACK_BYTES, RealDisk
 from deskraft.statemachine.archive.rows import ArchiveView, Redaction
 from scripts.tools.chaos.faults.stage import _faketime
-from tests.node.test_archive import archive, disk
+from tests.node.support.archive import archive, disk
 
 __all__ = ["disk"]
 ANN, BOB = map(columns.person_key, ("ann", "bob"))

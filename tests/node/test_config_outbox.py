@@ -10,7 +10,7 @@ import trustme
 from deskraft.node.config.cluster_file import ConfigError, load_config
 from deskraft.node.config.delivery import Nats, OutboxConfig, Smtp, with_passwords
 from deskraft.node.config.yaml_source import ConfigValueError
-from tests.node.test_config import GOOD
+from tests.node.support.config import GOOD
 
 FULL = (
     GOOD

@@ -12,26 +12,11 @@ from deskraft.node.raft.consistency_check import (
     SMALL_ROWS,
     entries_between,
 )
-from deskraft.node.raft.core import Core
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from tests.node.support.consistency import EVERY, bootstrapped, change_row
 
 __all__ = ["real_clock_afterwards"]
-
-EVERY = 8
-
-
-def bootstrapped(members: int, monkeypatch: pytest.MonkeyPatch) -> Table:
-    monkeypatch.setattr(consistency_check, "CHECK_EVERY_ENTRIES", EVERY)
-    table = Table(members)
-    table.bootstrapped("n1")
-    return table
-
-
-def change_row(core: Core, password_hash: str = "changed") -> None:
-    """Corrupt one user row in memory, in a way that changes no command's result."""
-    users = core.state.accounts.users
-    users["root"] = replace(users["root"], password_hash=password_hash)
 
 
 def register_some(table: Table, through: str, first: int = 0) -> None:

@@ -8,7 +8,7 @@ from deskraft.node.raft import core as core_module
 from deskraft.node.raft import messages as m
 from deskraft.node.storage import copy_marks
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
-from tests.node.test_consistency import EVERY, bootstrapped, change_row
+from tests.node.support.consistency import EVERY, bootstrapped, change_row
 
 __all__ = ["real_clock_afterwards"]
 

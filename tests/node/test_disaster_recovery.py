@@ -16,34 +16,20 @@ from deskraft.node.archive import segments
 from deskraft.node.backup import recovery
 from deskraft.node.backup.recovery import UnfitError, best_survivor
 from deskraft.node.backup.verify import examine_directories
-from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, Introduction, MemberEntry, check_admission
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.new_cluster import INDEX_STRIDE
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
-from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
-from tests.node.test_verification import SEATS, SEGMENT_BYTES, Member, contents, flip, opened
+from scripts.tools.model.builders import DAY_MS
+from tests.node.support.disaster_recovery import config, left_by
+from tests.node.support.verification import SEATS, SEGMENT_BYTES, Member, contents, flip, opened
 
 FIVE = Configuration(
     "f1",
     (*SEATS, *(MemberEntry(f"n{i}", f"h:{7000 + i}", f"h:{8000 + i}", True, f"{i:032x}") for i in (4, 5))),
 )
-
-
-def left_by(data: Path, number: int, bookings: int, *, members: Configuration | None = None) -> Path:
-    """Create the data directory of member `number` with the given number of bookings, and return its path."""
-    member = Member(data / f"n{number}", number=number, bootstrapped=members or Configuration("f1", SEATS))
-    for each in range(bookings):
-        member.book(each, FREE_CELL + each * HOUR)
-    member.close()
-    return member.folder
-
-
-def config(data: Path) -> Config:
-    nodes = {f"n{i}": NodeAddress("127.0.0.1", 7000 + i, "127.0.0.1", 8000 + i) for i in (1, 2, 3)}
-    return Config("test", nodes, data, data.parent / "secret", 50_000, None)
 
 
 def test_survivor_with_longest_log_is_chosen(tmp_path: Path) -> None:

@@ -25,8 +25,8 @@ from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards
 from scripts.tools.members.virtual import EPOCH_MS
 from scripts.tools.simulator.disk import SimDisk
-from tests.node.test_member import Trio, until
-from tests.node.test_scheduled_actions import execute
+from tests.node.support.member import Trio, until
+from tests.node.support.scheduled_actions import execute
 
 __all__ = ["real_clock_afterwards"]
 

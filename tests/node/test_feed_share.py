@@ -23,9 +23,9 @@ from deskraft.statemachine.protocol import Command, decode_envelope
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND
 from scripts.tools.model.builders import MONTH_MS
 from scripts.tools.small_limits import limited
-from tests.node.test_member import Trio, trio
-from tests.statemachine.test_outbox import HOOK, settle, sink_of
-from tests.statemachine.test_shares import Office
+from tests.node.support.member import Trio, trio
+from tests.statemachine.support.outbox import HOOK, settle, sink_of
+from tests.statemachine.support.shares import Office
 
 __all__ = ["trio"]
 

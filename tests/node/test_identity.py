@@ -15,7 +15,7 @@ from deskraft.node.raft.membership import ConfigurationAt
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import Disk, RealDisk
 from scripts.tools.simulator.disk import SimDisk, SimulatedCrashError
-from tests.node.test_storage import (
+from tests.node.support.storage import (
     BOOTSTRAP_COMMAND,
     BOOTSTRAPPED,
     SEGMENT_BYTES,

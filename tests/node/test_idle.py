@@ -17,8 +17,8 @@ from deskraft.node.runtime import keepalive
 from deskraft.node.runtime.keepalive import REST_AFTER_SECONDS, SKIP_SECONDS, Keepalive
 from deskraft.node.storage.disk_watch import HEARD_SECONDS, PROBE_SECONDS
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
-from tests.node.test_member import Trio, trio, until
-from tests.node.test_pipeline import LEADER, Bench
+from tests.node.support.member import Trio, trio, until
+from tests.node.support.pipeline import LEADER, Bench
 
 __all__ = ["real_clock_afterwards", "trio"]
 

@@ -10,7 +10,7 @@ from deskraft.node.raft.program import Program
 from deskraft.node.replica import OutcomeUnknownError, UnavailableError
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import register
-from tests.node.test_member import Trio, until
+from tests.node.support.member import Trio, until
 
 
 @pytest.mark.system

@@ -22,8 +22,8 @@ from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
 from deskraft.statemachine.accounts.audit import rules as audit
 from scripts.tools.model.builders import World
-from tests.node.test_disaster_recovery import left_by
-from tests.node.test_verification import KEY, SEGMENT_BYTES
+from tests.node.support.disaster_recovery import left_by
+from tests.node.support.verification import KEY, SEGMENT_BYTES
 
 
 def members(*numbers: int, learner: int = 0) -> Configuration:

@@ -14,27 +14,9 @@ from deskraft.node.delivery.transports import Delivered, Delivery, Result
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from scripts.tools.members.outbox_world import book, only_bookings, with_hooks
-from scripts.tools.model.builders import World
+from tests.node.support.outbox_runner import FakeGround
 
 SOON_SECONDS = 20.0
-
-
-class FakeGround:
-    """A fake member that executes commands directly on a single state."""
-
-    def __init__(self, world: World) -> None:
-        self.world = world
-        self.state = world.state
-        self.is_active_leader = True
-
-    def now_ms(self) -> int:
-        return self.world.now_ms
-
-    async def execute(self, command: Command, **_: object) -> Outcome:
-        return self.world.do(command, scope="outbox:")
-
-    async def read_index(self, timeout_seconds: float) -> int:
-        return self.state.index
 
 
 class FakeTransport:

@@ -32,8 +32,8 @@ from deskraft.statemachine.registry import REGISTERED
 from deskraft.statemachine.steps import ERASURE, EXPIRY, FEED_OVERFLOW, SWEEP
 from deskraft.statemachine.versions import VERSIONS
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
-from tests.node.test_disaster_recovery import config
-from tests.node.test_verification import SEGMENT_BYTES, Member, contents
+from tests.node.support.disaster_recovery import config
+from tests.node.support.verification import SEGMENT_BYTES, Member, contents
 
 
 def members(data, history, version=1, count=3):

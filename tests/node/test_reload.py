@@ -11,7 +11,7 @@ import pytest
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.reload import TAKEN_UP, reread
 from deskraft.node.config.yaml_source import ConfigValueError
-from tests.node.test_config import GOOD
+from tests.node.support.config import GOOD
 
 ROOT = Path(__file__).resolve().parents[2]
 MORE = """\

@@ -20,10 +20,11 @@ from deskraft.node.raft import proposals as requests_module
 from deskraft.node.raft.core import Core
 from deskraft.node.raft.guards import ProtocolError
 from deskraft.node.raft.log import Entry, RaftLog
-from deskraft.node.storage import snapshot_files, wal
+from deskraft.node.storage import wal
 from deskraft.statemachine.protocol import encode_batch
 from scripts.tools.members.harness import HarnessNode, Table, envelope, real_clock_afterwards, register
 from scripts.tools.members.virtual import EPOCH_MS
+from tests.node.support.replication import snapshot_into
 
 __all__ = ["real_clock_afterwards"]
 
@@ -423,17 +424,6 @@ def test_divergent_follower_catches_up_under_load(guarded: bool) -> None:
         assert table.run(3.0, table.agreed)
     else:
         assert not caught_up, "the control must still be walking back after four seconds"
-
-
-def snapshot_into(table: Table, node_id: str, leader: Core) -> None:
-    """Install the leader's snapshot on a member, bypassing the simulated network."""
-    node, source = table.nodes[node_id], table.nodes[leader.node_id]
-    source.snapshot()
-    name = snapshot_files.snapshot_name(leader.applied_index)
-    data = source.disk.read(name)
-    node.receive(leader.node_id, m.SnapshotOffer(leader.guard.term, name, leader.applied_index, len(data)))
-    node.receive(leader.node_id, m.SnapshotChunk(name, 0, data))
-    assert node.installs == 1
 
 
 def test_follower_awaiting_snapshot_causes_little_traffic() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from deskraft.node.raft.proposals import PendingCommands
 from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
-from tests.node.test_replication import snapshot_into
+from tests.node.support.replication import snapshot_into
 
 __all__ = ["real_clock_afterwards"]
 

@@ -13,7 +13,7 @@ from deskraft.node.raft.membership import Change
 from deskraft.node.replica import UnavailableError
 from scripts.tools.members.harness import register
 from scripts.tools.ports import free_port
-from tests.node.test_member import BOUND_SECONDS, Trio, trio, until
+from tests.node.support.member import BOUND_SECONDS, Trio, trio, until
 
 __all__ = ["trio"]
 

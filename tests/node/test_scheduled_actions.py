@@ -9,26 +9,16 @@ from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaitingEnded
-from deskraft.statemachine.protocol import Command, Envelope, encode_envelope
 from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, real_clock_afterwards
 from scripts.tools.members.virtual import EPOCH_MS
+from tests.node.support.scheduled_actions import execute
 
 __all__ = ["real_clock_afterwards"]
 
 # This 5-minute time slot starts 200 seconds after the simulated clock's start.
 FIRST_CELL = EPOCH_MS // 300_000 + 1
 GRID = ((FIRST_CELL, 14),)
-
-
-def execute(table: Table, leader: Core, request_id: int, command: Command, user: str = "") -> None:
-    """Execute the command as `user`, or anonymously if `user` is empty, and assert that it succeeds."""
-    scope, session = user or "login", f"s-{user}" if user else ""
-    envelope = Envelope(request_id, scope, f"k{request_id}", b"f", 86_400_000, 1 << 50, session, command)
-    assert leader.execute(request_id, encode_envelope(envelope), 1.0)
-    answers = table.nodes[leader.node_id].answers
-    assert table.run(5.0, lambda: request_id in answers)
-    assert answers[request_id].ok, answers[request_id]
 
 
 def somebody_waits(table: Table) -> Core:

@@ -23,7 +23,7 @@ from deskraft.node.transport import certificates, handshake
 from deskraft.node.transport.certificates import Certificate, Certificates, is_for
 from deskraft.node.transport.handshake import Dialler, LinkError, Listener, Party
 from scripts.tools.members.mesh import LINES, STRANGER, WELCOME, Net, read_until_closed, until
-from tests.node.test_config import GOOD
+from tests.node.support.config import GOOD
 
 HERE = "127.0.0.1"
 

@@ -16,7 +16,7 @@ from deskraft.node.raft.program import Program
 from deskraft.node.replica import NotYetError
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
-from tests.node.test_member import BOUND_SECONDS, Trio, until
+from tests.node.support.member import BOUND_SECONDS, Trio, until
 
 __all__ = ["real_clock_afterwards"]
 

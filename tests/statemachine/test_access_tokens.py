@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
-
 import pytest
 
 from deskraft.statemachine.accounts.groups.model import PutGroup
@@ -28,23 +26,12 @@ from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
 from deskraft.statemachine.limits import MAX_TOKENS_PER_USER
-from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS, Command
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.store import idempotency
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
-
-DAY_MS = 24 * 3_600_000
-
-
-def make(world: World, name: str = "t1", user: str = "ann", days: int = 30, session: str = "") -> Outcome:
-    secret_hash = hashlib.sha256(name.encode()).digest()
-    scopes = ("admin:people",) if user == "root" else ("bookings:write",)
-    command = MakeToken(name, "Lights", secret_hash, scopes, days * DAY_MS)
-    return world.do(command, scope=user, session=session or f"s-{user}")
+from tests.statemachine.support.access_tokens import DAY_MS, assert_valid, make
 
 
 @pytest.fixture
@@ -54,11 +41,6 @@ def world() -> World:
     assert isinstance(make(world).result, AccessToken)
     assert [event for _, event in world.applied.events] == [TokenMade("ann", "t1", world.now_ms)]
     return world
-
-
-def assert_valid(world: World) -> None:
-    assert complaints(world.state) == []
-    assert differences(world.state) == []
 
 
 def test_token_acts_only_for_its_owner(world: World) -> None:

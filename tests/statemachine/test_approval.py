@@ -28,7 +28,6 @@ from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPro
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
-from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
     GroupPolicy,
@@ -39,56 +38,26 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from deskraft.statemachine.versions import needed
-from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, World, new_space
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
-
-MINUTE_MS = 60_000
-KEPT_MINUTES = 60
-
-
-def a_space(**limits: int | bool) -> World:
-    """Create a world in which "hq" requires approval within an hour and has Bob as staff. "loft" has neither approval nor staff."""
-    world = World(spaces=(new_space("hq"), new_space("loft")))
-    assert world.do(RaiseVersion(2)).ok
-    assert world.do(SetStaff("bob", ("hq",)), session="s-root").ok
-    policy = Policy(approval_minutes=KEPT_MINUTES, **limits)  # type: ignore[arg-type]
-    assert world.set_rules(SpaceRules("hq", policy=policy)).ok
-    return world
-
-
-def decide_request(
-    world: World, booking_id: str = "b1", *, approved: bool = True, by: str = "bob"
-) -> Outcome:
-    return world.do(AnswerRequest(booking_id, approved), session=f"s-{by}")
+from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, World
+from tests.statemachine.support.approval import (
+    KEPT_MINUTES,
+    MINUTE_MS,
+    a_space,
+    assert_valid,
+    at,
+    decide_request,
+    events,
+    status,
+)
 
 
 def decline(world: World, booking_id: str = "b1") -> Outcome:
     return decide_request(world, booking_id, approved=False)
 
 
-def status(world: World, booking_id: str = "b1") -> str:
-    return world.state.bookings.by_id[booking_id].status
-
-
-def events(world: World) -> list[type]:
-    return [type(event) for _, event in world.applied.events]
-
-
 def steps(world: World, booking_id: str = "b1") -> list[tuple[str, str]]:
     found = world.state.history_of(world.state.bookings.by_id[booking_id])
     return [(each.kind, each.by_user_id) for each in found]
-
-
-def at(world: World, cell: int, minutes: int = 0) -> None:
-    """Advance the clock to `minutes` after the start of `cell`, and apply an empty entry."""
-    world.now_ms = cell * CELL_MS + minutes * MINUTE_MS
-    world.batch()
-
-
-def assert_valid(world: World) -> None:
-    assert complaints(world.state) == []
-    assert differences(world.state) == []
 
 
 # --- Requesting and answering ---------------------------------------------------------------------------------------

@@ -2,39 +2,19 @@
 
 from hypothesis import given
 from hypothesis import strategies as st
-from msgspec.structs import replace
 
 from deskraft.statemachine import limits
 from deskraft.statemachine.booking.assignments import admission, days
 from deskraft.statemachine.booking.assignments.model import (
-    EVERY_WEEKDAY,
-    NO_END,
     AssignmentZone,
-    AssignSeat,
     EndAssignment,
     ImportAssignments,
-    NewAssignment,
     ReclaimDays,
     ReleaseDays,
 )
-from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import NOW_CELL, TODAY
-from tests.statemachine.test_inventory import Inventory
-from tests.statemachine.test_spaces import NOTHING
-
-UTC = ((0, 0),)
-DATE = TODAY + EPOCH_DAY
-DESK = NewAssignment("f1", "hq", "A1", "ann", DATE, NO_END, EVERY_WEEKDAY)
-
-
-class Office(Inventory):
-    def assign(self, **changes):
-        revision = self.state.spaces.by_id["hq"].revision
-        return self.admin(AssignSeat(replace(DESK, **changes), revision, UTC, NOTHING)).code
-
-    def holds(self, cell):
-        return bool(self.state.assignments.held_cells("hq", "A1", cell, cell + 1))
+from tests.statemachine.support.assignments import DATE, DESK, UTC, Office
 
 
 @given(st.lists(st.tuples(st.booleans(), st.integers(0, 20), st.integers(0, 5))))

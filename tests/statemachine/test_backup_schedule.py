@@ -6,19 +6,11 @@ import pytest
 
 from deskraft.statemachine.cluster.backups.model import BackupSchedule, ScheduleBackups
 from deskraft.statemachine.cluster.backups.rules import OFF
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import State, restore
 from scripts.tools.model.builders import World
+from tests.statemachine.support.backup_schedule import world
 
 DAILY = ScheduleBackups(1_440, 7, "/var/backups/deskraft")
-
-
-def world() -> World:
-    """Return a world at rules version 2, the first that supports backup schedules."""
-    made = World(State())
-    if made.state.version < 2:
-        assert made.do(RaiseVersion(2)).ok
-    return made
 
 
 def test_backup_schedule_requires_rules_version_2() -> None:

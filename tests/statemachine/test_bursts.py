@@ -26,8 +26,8 @@ from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
-from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.statemachine.support.bursts import events_after
 
 
 def a_world(**rules: Any) -> World:
@@ -38,17 +38,6 @@ def a_world(**rules: Any) -> World:
     assert world.do(ShowTo("everybody"), session="s-ann").ok
     assert world.do(Follow(("ann",)), session="s-bob").ok
     return world
-
-
-def events_after(world: World, after_ms: int = BURST_MS) -> list[ColleagueBooked | RequestsWaiting]:
-    """Advance the clock by `after_ms` and return the batched notification events that the next entry emits."""
-    world.now_ms += after_ms
-    world.batch()
-    assert complaints(world.state) == []
-    assert differences(world.state) == []
-    return [
-        event for _, event in world.applied.events if isinstance(event, ColleagueBooked | RequestsWaiting)
-    ]
 
 
 def mailed_to(world: World) -> list[str]:

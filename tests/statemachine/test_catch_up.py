@@ -37,7 +37,7 @@ from deskraft.statemachine.spaces.spaces.model import (
 from deskraft.statemachine.store.timers import BOOKING_DUE, REQUEST_DUE
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
-from tests.statemachine.test_budget import KEEP, Office, drain
+from tests.statemachine.support.budget import KEEP, Office, drain
 
 ALWAYS = ((0, MAX_CELL),)
 OWNERS = {"A0": "ann", "A1": "bob", "A2": "root"}

@@ -7,35 +7,15 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from deskraft.statemachine.booking.bookings.model import BookSeat, SeatBooked
-from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, CheckIn, SetCheckIn
+from deskraft.statemachine.booking.checkin.model import BookingCheckedIn, BookingReleased, SetCheckIn
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
-from scripts.tools.model.checker import complaints
+from tests.statemachine.support.checkin import check_in, grace, rested
 
 BEGINS_MS = FREE_CELL * 300_000
 MINUTE_MS = 60_000
-
-
-def grace(world: World, minutes: int = 10, *, user: str = "root") -> Outcome:
-    return world.do(SetCheckIn("hq", minutes), scope=user, session=f"s-{user}")
-
-
-def check_in(world: World, booking_id: str = "b1", *, user: str = "ann") -> Outcome:
-    return world.do(CheckIn(booking_id), scope=user, session=f"s-{user}")
-
-
-def rested(world: World) -> None:
-    restored = restore(world.state.freeze().chunks())
-    assert restored.checksum() == world.state.checksum()
-    assert (restored.due_ms, restored.check_ins.expected) == (
-        world.state.due_ms,
-        world.state.check_ins.expected,
-    )
-    assert not complaints(restored)
 
 
 def test_check_in_is_off_until_admin_enables_it() -> None:

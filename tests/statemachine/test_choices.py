@@ -32,7 +32,8 @@ from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_groups import place
+from tests.statemachine.support.choices import book_for
+from tests.statemachine.support.groups import place
 
 
 def assert_valid(world: World) -> None:
@@ -42,11 +43,6 @@ def assert_valid(world: World) -> None:
 
 def let(world: World, user: str = "ann", deputies: str = "bob") -> Outcome:
     return world.do(SetDeputies(tuple(deputies.split())), session=f"s-{user}")
-
-
-def book_for(world: World, booking_id: str = "b1", seat: str = "A1", start: int = FREE_CELL) -> Outcome:
-    """Book a seat for Ann, with Bob's session."""
-    return world.do(BookFor("ann", "", "", world.booking(booking_id, seat, start)), session="s-bob")
 
 
 def test_favourites_are_kept_in_their_order() -> None:

@@ -10,7 +10,7 @@ from deskraft.statemachine.cluster.flags import PEER_TLS
 from deskraft.statemachine.cluster.peer_tls.model import RequirePeerTls
 from deskraft.statemachine.state import State, restore
 from scripts.tools.model.builders import World
-from tests.statemachine.test_backup_schedule import world
+from tests.statemachine.support.backup_schedule import world
 
 SEED = SeedBackups(BackupSchedule(60, 3, "s3://backups/deskraft"))
 

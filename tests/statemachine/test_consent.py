@@ -5,27 +5,17 @@ from __future__ import annotations
 import pytest
 
 from deskraft.statemachine.accounts.registration.model import RegisterUser
-from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.delivery.address_consent import rules as address_consent
 from deskraft.statemachine.delivery.address_consent.model import DeclineAddress
 from deskraft.statemachine.delivery.address_consent.rules import DAY_MS, DECLINED_MS, mailbox_of
-from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
+from deskraft.statemachine.delivery.notifications.model import ConfirmAddress
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import MAX_CODES_PER_ADDRESS, MAX_CODES_PER_NETWORK
 from deskraft.statemachine.protocol import KEEP_NODE_KEY_MS
 from deskraft.statemachine.state import restore
-from scripts.tools.model.builders import MONTH_MS, World
+from scripts.tools.model.builders import World
 from scripts.tools.small_limits import limited
-
-VICTIM = "victim@example.org"
-
-
-def want(address: str = VICTIM, network: str = "c1") -> SetNotifications:
-    return SetNotifications(address, "ru", (), 0, network)
-
-
-def log_in(world: World, user: str, session: str) -> None:
-    assert world.do(OpenSession(session, user, f"hash-{user}", "", MONTH_MS), scope=f"login:{user}").ok
+from tests.statemachine.support.consent import VICTIM, log_in, request, want
 
 
 def people(world: World, count: int) -> list[str]:
@@ -35,11 +25,6 @@ def people(world: World, count: int) -> list[str]:
         assert world.do(RegisterUser(user, user, user, f"hash-{user}"), scope=f"login:{user}").ok
         log_in(world, user, f"s-{user}")
     return users
-
-
-def request(world: World, user: str, command: SetNotifications) -> str:
-    """Send the command as `user` and return the outcome code."""
-    return world.do(command, scope=user, session=f"s-{user}").code
 
 
 def test_codes_per_address_are_limited_across_accounts() -> None:

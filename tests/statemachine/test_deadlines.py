@@ -10,8 +10,8 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS
 from scripts.tools.model.builders import FREE_CELL, NOW_CELL, World
 from scripts.tools.simulator.workloads.deadlines import deadline_complaints
-from tests.statemachine.test_approval import MINUTE_MS, a_space, at, decide_request, status
-from tests.statemachine.test_checkin import check_in, grace, rested
+from tests.statemachine.support.approval import MINUTE_MS, a_space, at, decide_request, status
+from tests.statemachine.support.checkin import check_in, grace, rested
 
 
 def expecting(version: int = 3) -> World:

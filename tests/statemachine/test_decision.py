@@ -5,78 +5,28 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.users.model import EraseAccount, SetStaff
 from deskraft.statemachine.booking.approval.held_places import place_of
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.history import is_checked_in
-from deskraft.statemachine.booking.bookings.model import Booking, BookingAffected, BookSeat, DayGrid
-from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
+from deskraft.statemachine.booking.bookings.model import BookingAffected
+from deskraft.statemachine.booking.checkin.model import CheckIn
 from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
+from deskraft.statemachine.booking.moves.model import EndBooking
 from deskraft.statemachine.booking.series.model import BookSeries
-from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_CELL, MAX_DECLINED_SEATS
-from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import (
     ChangeConsent,
     Outage,
-    Policy,
-    PutSeat,
     ReviseSpace,
-    SeatDetails,
     SpaceRules,
     ZoneRules,
 )
-from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, TODAY, World, new_space
-from tests.statemachine.test_approval import assert_valid, at, decide_request, events, status
-
-TEN = FREE_CELL  # The cell at 10:00. The test clock starts at 08:00.
-MIDNIGHT = TODAY * CELLS_PER_DAY
-
-
-class Office(World):
-    """A world at rules version 3, with Bob as staff."""
-
-    def __init__(self, seats: tuple[str, ...] = SEATS, grace: int = 0, **limits: Any) -> None:
-        super().__init__(spaces=(new_space(seats=seats),))
-        assert self.do(RaiseVersion(2)).ok
-        assert self.do(RaiseVersion(3)).ok
-        assert self.do(SetStaff("bob", ("hq",)), session="s-root").ok
-        assert self.do(SetCheckIn("hq", grace), session="s-root").ok
-        self.limit(**limits)
-
-    def limit(self, **limits: Any) -> None:
-        assert self.set_rules(SpaceRules("hq", policy=Policy(**limits))).ok
-
-    def grid(self, *windows: tuple[int, int], **more: Any) -> DayGrid:
-        windows = windows or tuple((OPEN_CELL + day * CELLS_PER_DAY, 14) for day in range(9))
-        week, month = (MIDNIGHT, MIDNIGHT + 7 * CELLS_PER_DAY), (MIDNIGHT, MIDNIGHT + 31 * CELLS_PER_DAY)
-        return replace(super().grid(*windows, **more), week=week, month=month)
-
-    def get(self, booking_id: str = "b1") -> Booking:
-        return self.state.bookings.by_id[booking_id]
-
-    def move(self, start: int, slots: int, seat: str = "A1", user: str = "ann", **more: Any) -> Outcome:
-        want = self.booking("b1", seat, start, slots, **more)
-        return self.do(MoveBooking(self.get().revision, want), session=f"s-{user}")
-
-    def put_seat(self, seat_id: str, **details: Any) -> None:
-        revision, seat = (
-            self.state.spaces.by_id["hq"].revision,
-            SeatDetails("hq", seat_id, seat_id, **details),
-        )
-        outcome = self.do(PutSeat(revision, False, seat, ChangeConsent("", "keep", "")), session="s-root")
-        if not outcome.ok:
-            consent = ChangeConsent(outcome.result.token, "keep", "")
-            assert self.do(PutSeat(revision, False, seat, consent), session="s-root").ok
-
-    def wait(self, name: str, want: BookSeat, user: str = "ann") -> None:
-        assert self.do(JoinWaitlist(name, want), session=f"s-{user}").ok
-
+from scripts.tools.model.builders import HOUR, OPEN_CELL
+from tests.statemachine.support.approval import assert_valid, at, decide_request, events, status
+from tests.statemachine.support.decision import TEN, Office
 
 # --- Used time --------------------------------------------------------------------------------------------------------
 

@@ -62,7 +62,7 @@ from scripts.tools.model.builders import HOUR, HOUR_MS, OPEN_CELL, TODAY
 from scripts.tools.model.logs import encoded, logs
 from scripts.tools.model.passes import violations
 from scripts.tools.small_limits import TINY_BUDGET, limited
-from tests.statemachine.test_budget import KEEP, Office, drain
+from tests.statemachine.support.budget import KEEP, Office, drain
 
 SEATS, DAYS, PEOPLE = ("A0", "A1", "A2", "A3"), 6, ("ann", "bob", "cat")
 ROOM, ON_REQUEST = "A3", "A2"

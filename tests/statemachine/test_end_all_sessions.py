@@ -7,7 +7,7 @@ import pytest
 from deskraft.statemachine.accounts.users.model import EndAllSessions
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from scripts.tools.model.builders import World
-from tests.statemachine.test_access_tokens import assert_valid, make
+from tests.statemachine.support.access_tokens import assert_valid, make
 
 
 @pytest.mark.parametrize("tokens", [False, True])

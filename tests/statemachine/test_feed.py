@@ -19,7 +19,7 @@ from deskraft.statemachine.snapshot.frames import SnapshotError
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
 from scripts.tools.model.logs import Batch, encoded, logs
-from tests.statemachine.test_snapshot import bodies, framed, rows_of
+from tests.statemachine.support.snapshot import bodies, framed, rows_of
 
 
 @pytest.fixture

@@ -23,60 +23,21 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.spaces.model import (
-    ChangeConsent,
     Limit,
-    Policy,
-    PutSeat,
-    SeatDetails,
     SpaceRules,
     ZoneRules,
 )
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, NOW_MS, World
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
-from tests.statemachine.test_policies import ACTS, carry_out
+from tests.statemachine.support.groups import ATTIC, assert_valid, change, place, put, zoned
+from tests.statemachine.support.policies import ACTS, carry_out
 
-ATTIC = ZoneRules("attic", ("founders",))
 LIMITS = "deskraft.statemachine.limits."
-
-
-def zoned(*zones: ZoneRules, policy: Policy = Policy()) -> World:  # noqa: B008 - `Policy` is immutable
-    """Create a world with two empty groups. A1 and A2 are in the zone "attic", A3 is in "hall", and the other seats have no zone."""
-    world = World()
-    for group_id in ("founders", "friends"):
-        assert put(world, group_id).ok
-    for seat_id, zone in (("A1", "attic"), ("A2", "attic"), ("A3", "hall")):
-        assert place(world, seat_id, zone).ok
-    assert world.set_rules(SpaceRules("hq", policy=policy, zones=zones or (ATTIC,))).ok
-    return world
-
-
-def put(world: World, group_id: str, *, new: bool = True, by: str = "root") -> Outcome:
-    return world.do(PutGroup(group_id, group_id.title(), new), session=f"s-{by}")
-
-
-def place(world: World, seat_id: str, zone: str) -> Outcome:
-    details = SeatDetails("hq", seat_id, seat_id, zone)
-    revision = world.state.spaces.by_id["hq"].revision
-    return world.do(PutSeat(revision, False, details, ChangeConsent("", "keep", "")), session="s-root")
-
-
-def change(
-    world: World, add: str = "", remove: str = "", group_id: str = "founders", by: str = "root"
-) -> Outcome:
-    command = ChangeGroup(group_id, tuple(add.split()), tuple(remove.split()))
-    return world.do(command, session=f"s-{by}")
 
 
 def wait(world: World, seat: str = "A1", user: str = "ann", start: int = FREE_CELL) -> Outcome:
     want = world.booking(f"for-{user}", seat, start)
     return world.do(JoinWaitlist(f"w-{user}", want), session=f"s-{user}")
-
-
-def assert_valid(world: World) -> None:
-    assert complaints(world.state) == []
-    assert differences(world.state) == []
 
 
 # --- Groups ---------------------------------------------------------------------------------------------------

@@ -11,11 +11,7 @@ from deskraft.statemachine.accounts.registration.model import UserRegistered
 from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.users.model import GUEST, NO_PASSWORD, SetBlocked
 from deskraft.statemachine.booking.bookings.model import SeatBooked
-from deskraft.statemachine.booking.front_desk.model import BookFor
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import MAX_IMPORTED
-from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.spaces.imports.model import (
     ImportBookings,
     Imported,
@@ -25,44 +21,8 @@ from deskraft.statemachine.spaces.imports.model import (
     SeatsOfSpace,
 )
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, SeatRevised
-from deskraft.statemachine.state import restore
-from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, NOW_CELL, World, new_space
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
-
-
-def a_world(version: int = 2) -> World:
-    world = World(spaces=(new_space("hq"), new_space("loft")))
-    if version > 1:
-        assert world.do(RaiseVersion(version)).ok
-    return world
-
-
-def do(world: World, command: Command, *, user: str = "root") -> Outcome:
-    return world.do(command, session=f"s-{user}")
-
-
-def result(outcome: Outcome) -> Imported:
-    assert isinstance(outcome.result, Imported), outcome
-    return outcome.result
-
-
-def item(
-    world: World, who: str, number: int, seat: str = "A1", start: int = FREE_CELL, **more: str
-) -> BookFor:
-    want = world.booking(f"i{number}", seat, start)
-    return BookFor(
-        "" if who.startswith("guest") else who,
-        who if who.startswith("guest") else "",
-        more.get("note", ""),
-        want,
-    )
-
-
-def assert_valid(world: World) -> None:
-    assert complaints(world.state) == []
-    assert differences(world.state) == []
-    assert restore(world.state.freeze().chunks()).checksum() == world.state.checksum()
+from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, NOW_CELL
+from tests.statemachine.support.imports import a_world, assert_valid, do, item, result
 
 
 def test_imported_users_get_accounts_without_password() -> None:

@@ -8,33 +8,11 @@ from deskraft.statemachine.accounts.users.model import SetStaff
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.checkin.model import SetCheckIn
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.mail_texts.model import MailText, PutMailText
-from deskraft.statemachine.spaces.inventory.model import ChangeSeats, DeleteSpace
-from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy, SeatDetails
-from deskraft.statemachine.state import restore
+from deskraft.statemachine.spaces.spaces.model import CreateSpace, Policy
 from scripts.tools.model.builders import FREE_CELL
-from tests.statemachine.test_spaces import ATTIC, NOTHING, Premises
-
-
-class Inventory(Premises):
-    def upgrade(self):
-        for version in (2, 3):
-            assert self.do(RaiseVersion(version)).ok
-        return self
-
-    def seats(self, added=(), deleted=(), space_id="hq"):
-        new = tuple(SeatDetails(space_id, each, each) for each in added)
-        revision = self.state.spaces.by_id[space_id].revision
-        return self.admin(ChangeSeats(space_id, revision, new, (), tuple(deleted), NOTHING)).code
-
-    def delete(self, space_id):
-        return self.admin(DeleteSpace(space_id, self.state.spaces.by_id[space_id].revision)).code
-
-    def restart(self):
-        before = self.state.checksum()
-        self.state = restore(self.state.freeze().chunks())
-        assert before == self.state.checksum()
+from tests.statemachine.support.inventory import Inventory
+from tests.statemachine.support.spaces import ATTIC
 
 
 def test_the_first_space_of_a_new_cluster_can_be_deleted():

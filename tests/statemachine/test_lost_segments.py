@@ -1,15 +1,10 @@
 """Tests of `GiveUpSegment`, which declares an archive segment permanently lost."""
 
-from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
 from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, World
-
-
-def log_in_again(world):
-    """Renew the administrator's session, which expires before bookings are archived."""
-    world.do(OpenSession("s-root", "root", "hash-root", "", DAY_MS), scope="login:root")
+from tests.statemachine.support.lost_segments import log_in_again
 
 
 def archived(version=3):

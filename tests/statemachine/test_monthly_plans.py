@@ -19,7 +19,7 @@ from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_passes import TEAM, selling
+from tests.statemachine.support.passes import TEAM, selling
 
 ANN = AccountKey("ann", "", "day")
 TODAY = EPOCH_DAY + FREE_CELL // CELLS_PER_DAY

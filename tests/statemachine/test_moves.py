@@ -13,7 +13,7 @@ from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Limit, Outage, Policy
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World
 from scripts.tools.model.checker import complaints
-from tests.statemachine.test_refitting import CLOSED_TODAY, CLOSURE, USUAL, put_seat, revise
+from tests.statemachine.support.refitting import CLOSED_TODAY, CLOSURE, USUAL, put_seat, revise
 
 # Two daily windows of 18 slots, each 45 minutes long.
 QUARTERS = ((OPEN_CELL, 18), (OPEN_CELL + CELLS_PER_DAY, 18))

@@ -16,7 +16,6 @@ from deskraft.statemachine.booking.bookings.model import SeatBooked
 from deskraft.statemachine.delivery.sinks import deprecated, eviction
 from deskraft.statemachine.delivery.sinks import rules as sinks
 from deskraft.statemachine.delivery.sinks.model import (
-    CreateWebhook,
     DropLetters,
     HoldBack,
     Letters,
@@ -27,7 +26,6 @@ from deskraft.statemachine.delivery.sinks.model import (
     ReviseWebhook,
     RotateWebhook,
     SetSink,
-    Settle,
     Sink,
     SinkChanged,
 )
@@ -37,13 +35,7 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
-
-HOOK = CreateWebhook("hook", "https://hooks.example/in", "mine", ("deskraft.booking",), (), "kid.1")
-
-
-def settle(sink: Sink, cursor: EventPosition, **more: object) -> Settle:
-    fields = {"delivered": 0, "taken": (), "held": (), "buried": (), "trouble": "", "gone": ""} | more
-    return Settle(sink.id, sink.turn, cursor, **fields)  # type: ignore[arg-type]
+from tests.statemachine.support.outbox import HOOK, settle, sink_of
 
 
 def with_hook() -> World:
@@ -61,10 +53,6 @@ def booked(world: World, count: int) -> list[EventPosition]:
         assert outcome.ok
         places.append((outcome.index, outcome.position))
     return places
-
-
-def sink_of(world: World, sink_id: str = "hook") -> Sink:
-    return world.state.outbox.sinks[sink_id]
 
 
 def test_new_webhook_starts_at_end_of_feed_and_is_audited() -> None:

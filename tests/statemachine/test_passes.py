@@ -10,19 +10,10 @@ from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, A
 from deskraft.statemachine.booking.policies import DAY_MS
 from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
-from deskraft.statemachine.versions import VERSION
-from scripts.tools.model.builders import FREE_CELL, World
+from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.passes import violations
-from tests.statemachine.test_groups import assert_valid, change, zoned
-
-TEAM = AccountKey("", "founders", "day")
-
-
-def selling() -> World:
-    world = zoned()
-    world.state.version = VERSION
-    assert world.set_rules(SpaceRules("hq", policy=Policy(passes_required=True))).ok
-    return world
+from tests.statemachine.support.groups import assert_valid, change
+from tests.statemachine.support.passes import TEAM, selling
 
 
 def test_first_of_two_bookings_in_one_entry_gets_last_pass() -> None:

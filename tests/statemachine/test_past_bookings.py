@@ -9,7 +9,7 @@ from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import History, ImportBookings, PastBooking
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL
-from tests.statemachine.test_imports import a_world, assert_valid, do, item, result
+from tests.statemachine.support.imports import a_world, assert_valid, do, item, result
 
 
 def current():

@@ -13,7 +13,7 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import DAY_MS, World
-from tests.statemachine.test_registration import assert_valid, secret
+from tests.statemachine.support.registration import assert_valid, secret
 
 
 @pytest.fixture

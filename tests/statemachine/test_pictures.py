@@ -23,7 +23,7 @@ from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import NOW_MS
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_spaces import Premises
+from tests.statemachine.support.spaces import Premises
 
 PICTURE = PutPicture("hq", "2", "image/png", 800, 600, 16, b"a picture")
 

@@ -8,35 +8,25 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from msgspec.structs import replace
 
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.user_limits.model import LimitsChanged, OwnPolicy, SetLimits
 from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.booking.baskets.model import BasketResult, BookTogether
-from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
-from deskraft.statemachine.booking.moves.model import MoveBooking
+from deskraft.statemachine.booking.bookings.model import Booking
 from deskraft.statemachine.booking.policies import DAY_MS
-from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries, SeriesResult
+from deskraft.statemachine.booking.series.model import BookSeries, SeriesResult
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.model import GroupPolicy, Limit, Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from deskraft.statemachine.versions import MIN_VERSION, VERSION
-from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World, new_space
+from scripts.tools.model.builders import FREE_CELL, HOUR, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.statemachine.support.policies import ACTS, EVENING, MONTHS, WEEKS, WINDOWS, carry_out, want
 
-# 23:00 UTC. Bookings from this time cross midnight UTC but stay within one local day.
-EVENING = FREE_CELL + 13 * HOUR
-WINDOWS = tuple((EVENING - 4 * HOUR + CELLS_PER_DAY * day, 14) for day in range(4))
-# The first two of the four days in `WINDOWS` are in one week, and the other two in the next.
-WEEKS = (
-    (0, WINDOWS[2][0]),
-    (WINDOWS[2][0], WINDOWS[2][0] + 7 * CELLS_PER_DAY),
-)
-MONTHS = ((0, WINDOWS[3][0]), (WINDOWS[3][0], WINDOWS[3][0] + 31 * CELLS_PER_DAY))
 LIMIT_OF = {
     "beyond-horizon": "horizon_days",
     "too-close": "gap_minutes",
@@ -59,13 +49,6 @@ def with_policy(policy: Policy) -> World:
     world = World()
     revise(world, policy)
     return world
-
-
-def want(world: World, booking_id: str, seat: str, start: int, slots: int = 1):  # type: ignore[no-untyped-def]  # Returns a `BookSeat`.
-    week, month = ([each for each in periods if each[0] <= start][-1] for periods in (WEEKS, MONTHS))
-    return world.booking(
-        booking_id, seat, start, slots, grid=replace(world.grid(*WINDOWS), week=week, month=month)
-    )
 
 
 def limits(result: BasketResult | SeriesResult) -> list[int]:
@@ -288,15 +271,6 @@ _policies = st.builds(
     weekly_minutes=st.sampled_from([0, 0, 180]),
     monthly_minutes=st.sampled_from([0, 0, 240]),
 )
-ACTS = st.tuples(
-    st.sampled_from(["book", "basket", "series", "free", "move", "join", "cancel", "rest", "time"]),
-    st.sampled_from(["ann", "bob", "root"]),
-    st.sampled_from(["A1", "A2"]),
-    st.integers(0, 3),  # The day offset.
-    st.integers(0, 2),  # The hour offset.
-    st.integers(1, 2),  # The length in slots.
-    st.integers(1, 4),  # The number of items, which also selects the booking to move or cancel.
-)
 
 
 @pytest.mark.system
@@ -316,42 +290,6 @@ def test_no_booking_method_exceeds_limit(
             _limits_are_reported(policy, outcome)
         assert not complaints(world.state)
         _nobody_has_too_much(world, policy, before)
-
-
-def carry_out(
-    world: World, number: int, kind: str, user: str, seat: str, day: int, hour: int, slots: int, many: int
-) -> Outcome | None:
-    start = EVENING + CELLS_PER_DAY * day + HOUR * hour
-    by_days = tuple(
-        want(world, f"b{number}.{each}", seat, start + CELLS_PER_DAY * each, slots)
-        for each in range(min(many, 4 - day))
-    )
-    by_seats = tuple(want(world, f"b{number}.{each}", f"A{each + 1}", start, slots) for each in range(many))
-    live = [
-        each
-        for each in world.state.bookings.by_id.values()
-        if each.status == "confirmed" and each.user_id == user
-    ]
-    terms = {"scope": user, "session": f"s-{user}"}
-    if kind == "book":
-        return world.do(by_days[0], **terms)
-    if kind == "basket":
-        return world.do(BookTogether(by_seats), **terms)
-    if kind in ("series", "free"):
-        return world.do(BookSeries(f"s{number}", "", kind == "series", by_days), **terms)
-    if kind == "join":
-        return world.do(JoinWaitlist(f"w{number}", by_days[0]), **terms)
-    if kind == "move" and live:
-        target = live[many % len(live)]
-        return world.do(MoveBooking(target.revision, want(world, target.id, seat, start, slots)), **terms)
-    if kind == "cancel" and live:
-        return world.do(CancelBooking(live[many % len(live)].id), **terms)
-    if kind == "rest" and world.state.bookings.series_by_user.get(user):
-        return world.do(CancelSeries(world.state.bookings.series_by_user[user][0].id, "", ""), **terms)
-    if kind == "time":
-        world.now_ms += HOUR_MS
-        world.batch()
-    return None
 
 
 def _limits_are_reported(policy: Policy, outcome: Outcome) -> None:

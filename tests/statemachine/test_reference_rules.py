@@ -30,7 +30,7 @@ from deskraft.statemachine.spaces.spaces.rules import rules_of, token_of
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, HOUR, HOUR_MS, NOW_CELL
 from scripts.tools.model.checker import complaints
-from tests.statemachine.test_spaces import Premises
+from tests.statemachine.support.spaces import Premises
 
 QUICK = settings(
     max_examples=80, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
-
 import pytest
 
 from deskraft.statemachine.accounts.groups.model import PutGroup, RemoveGroup
@@ -27,14 +25,9 @@ from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
-from scripts.tools.model.checker import complaints
-from scripts.tools.model.snapshot_roundtrip import differences
+from tests.statemachine.support.registration import assert_valid, secret
 
 DAY_MS = 24 * 3_600_000
-
-
-def secret(name: str) -> bytes:
-    return hashlib.sha256(name.encode()).digest()
 
 
 def a_world(registration: Registration = "invitation", *domains: str, by_mail: bool = False) -> World:
@@ -43,11 +36,6 @@ def a_world(registration: Registration = "invitation", *domains: str, by_mail: b
     rule = RegistrationRule(registration, domains, by_mail)
     assert world.do(SetRegistration(rule), session="s-root").ok
     return world
-
-
-def assert_valid(world: World) -> None:
-    assert complaints(world.state) == []
-    assert differences(world.state) == []
 
 
 def invite(

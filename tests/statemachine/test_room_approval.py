@@ -26,7 +26,7 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR, HOUR_MS, TODAY
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_budget import KEEP, Office, drain
+from tests.statemachine.support.budget import KEEP, Office, drain
 
 ANSWERS = ("approve", "decline", "lapse")
 

@@ -19,7 +19,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_spaces import Premises
+from tests.statemachine.support.spaces import Premises
 
 STANDING = SeatField("standing", "Standing desk", "flag")
 SCREEN = SeatField("screen", "Screen", "number", "inches")

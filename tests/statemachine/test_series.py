@@ -5,8 +5,6 @@ from __future__ import annotations
 from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.series.model import (
-    BookSeries,
-    CancelSeries,
     GiveUpDays,
     MoveSeries,
     SeriesResult,
@@ -14,31 +12,13 @@ from deskraft.statemachine.booking.series.model import (
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
 from deskraft.statemachine.limits import MAX_SERIES_BOOKINGS
 from deskraft.statemachine.outcomes import Outcome
-from deskraft.statemachine.record import CELLS_PER_DAY
 from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.spaces.spaces.model import Limit, Policy, SpaceRules
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, OPEN_CELL, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.small_limits import limited
-
-WEEK = 7 * CELLS_PER_DAY
-
-
-def plan(
-    world: World, weeks: int = 4, *, whole: bool = True, user: str = "ann", series: str = "s1"
-) -> Outcome:
-    items = tuple(
-        world.booking(
-            f"{series}-{week}", "A1", FREE_CELL + week * WEEK, grid=world.grid((OPEN_CELL + week * WEEK, 14))
-        )
-        for week in range(weeks)
-    )
-    return world.do(BookSeries(series, "FREQ=WEEKLY", whole, items), scope=user, session=f"s-{user}")
-
-
-def give_up(world: World, series: str = "s1", start: str = "", user: str = "ann") -> Outcome:
-    return world.do(CancelSeries(series, start, "moving away"), scope=user, session=f"s-{user}")
+from tests.statemachine.support.series import WEEK, give_up, plan, shift
 
 
 def take_week(world: World, week: int) -> None:
@@ -140,17 +120,6 @@ def test_empty_oversized_and_duplicate_series_are_refused() -> None:
 
 
 # --- Changing several bookings at once ------------------------------------------------------------------------
-
-
-def shift(world: World, seat: str = "A2", hours: int = 0, weeks: int = 4) -> Outcome:
-    """Move Ann's series to `seat` and `hours` later in the day."""
-    moves = []
-    for week in range(weeks):
-        booking = world.state.bookings.by_id[f"s1-{week}"]
-        grid = world.grid((OPEN_CELL + week * WEEK, 14))
-        want = world.booking(booking.id, seat, booking.start_cell + hours * HOUR, grid=grid)
-        moves.append(MoveBooking(booking.revision, want))
-    return world.do(MoveSeries("s1", tuple(moves)), session="s-ann")
 
 
 def test_series_move_skips_dates_whose_target_is_taken() -> None:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from hashlib import sha256
 from itertools import count
@@ -13,100 +12,49 @@ from itertools import count
 import pytest
 from msgspec.structs import replace
 
-from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.choices.model import Follow, ShowTo
 from deskraft.statemachine.accounts.registration.model import (
     AskToRegister,
-    RegisterUser,
     RegistrationRule,
     SetRegistration,
 )
-from deskraft.statemachine.accounts.sessions.model import OpenSession
 from deskraft.statemachine.accounts.sso.model import Claims, ProviderLogIn
 from deskraft.statemachine.accounts.sso_settings.model import PutProvider
-from deskraft.statemachine.accounts.users.model import EraseAccount, SetBlocked
+from deskraft.statemachine.accounts.users.model import EraseAccount
 from deskraft.statemachine.booking.approval.closures import mark_closed
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
-from deskraft.statemachine.booking.bookings.model import Alternative, BookSeat
+from deskraft.statemachine.booking.bookings.model import Alternative
 from deskraft.statemachine.booking.decision import Request, decide
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.rooms.guest_limits import count_invitation
-from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations, Invitee, SetAttendees
-from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
+from deskraft.statemachine.booking.rooms.model import Invitations, Invitee, SetAttendees
+from deskraft.statemachine.booking.series.model import BookSeries
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.delivery.address_consent.rules import check_can_mail
 from deskraft.statemachine.delivery.notifications.model import SetNotifications
 from deskraft.statemachine.delivery.sinks.model import MoveToDeadLetter
 from deskraft.statemachine.limits import ARCHIVE_AFTER_MS
-from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
+from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
-from tests.statemachine.test_access_tokens import make as make_token
-from tests.statemachine.test_groups import change
-from tests.statemachine.test_outbox import HOOK, settle, sink_of
-from tests.statemachine.test_passes import TEAM, selling
-from tests.statemachine.test_sso import CORP, SEALED
-from tests.statemachine.test_waitlist import join
+from tests.statemachine.support.access_tokens import make as make_token
+from tests.statemachine.support.groups import change
+from tests.statemachine.support.outbox import HOOK, settle, sink_of
+from tests.statemachine.support.passes import TEAM, selling
+from tests.statemachine.support.shares import VERA, WITH_SHARES, Office
+from tests.statemachine.support.sso import CORP, SEALED
+from tests.statemachine.support.waitlist import join
 
-VERA = (Invitee("vera"),)
-WITH_SHARES = gates.MEETING_SHARES  # All per-account shares start with this rules version.
 BOTH_VERSIONS = pytest.mark.parametrize(("version", "fair"), [(3, False), (WITH_SHARES, True)])
 
 
 def small(**sizes: int) -> AbstractContextManager[None]:
     return limited({f"deskraft.statemachine.limits.{name}": size for name, size in sizes.items()})
-
-
-class Office(World):
-    """A world with the users Ann, Bob, Eve and Vera, in which A1 is a room."""
-
-    def __init__(self, version: int = WITH_SHARES) -> None:
-        super().__init__()
-        self.state.version = version
-        self._numbers: Iterator[int] = count()
-        assert self.set_rules(SpaceRules("hq", policy=Policy(live_bookings=1_000))).ok
-        self.state.put_seat_details(SeatDetails("hq", "A1", "Hall", kind="room", capacity=200))
-        for user in "eve", "vera":
-            assert self.do(RegisterUser(user, user, user, f"hash-{user}"), scope=f"login:{user}").ok
-            self.log_in(user)
-
-    def log_in(self, user: str) -> None:
-        assert self.do(OpenSession(f"s-{user}", user, f"hash-{user}", "", MONTH_MS), scope=f"login:{user}").ok
-
-    def block(self, user: str, *, blocked: bool = True) -> None:
-        assert self.do(SetBlocked(user, blocked), session="s-root").ok
-
-    def free_slot(self) -> BookSeat:
-        number = next(self._numbers)
-        start = FREE_CELL + number // 8 * CELLS_PER_DAY + number % 8 * HOUR
-        return self.booking(f"m{number}", "A1", start, grid=self.grid((start, 1)))
-
-    def meet(self, user: str, invitees: tuple[Invitee, ...] = VERA) -> Outcome:
-        command = BookRoom(BookFor("", "", "", self.free_slot()), Invitations(invitees))
-        return self.do(command, session=f"s-{user}")
-
-    def series(self, user: str, dates: int, invitees: tuple[Invitee, ...], *, cancel: bool) -> Outcome:
-        items = tuple(self.free_slot() for _ in range(dates))
-        name = f"series-{items[0].booking_id}"
-        command = BookSeries(name, "FREQ=DAILY", True, items, "", Invitations(invitees))
-        outcome = self.do(command, session=f"s-{user}")
-        if outcome.ok and cancel:
-            assert self.do(CancelSeries(name, "", ""), session=f"s-{user}").ok
-        return outcome
-
-    def fill(self, user: str, invitees: tuple[Invitee, ...] = VERA) -> int:
-        """Book meetings until one is refused, and return the number of meetings booked."""
-        booked = 0
-        while (outcome := self.meet(user, invitees)).ok:
-            booked += 1
-        assert outcome.code == "too-many-meetings"
-        return booked
 
 
 def guests(number: int, prefix: str = "guest") -> tuple[Invitee, ...]:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import msgspec
 import pytest
 from hypothesis import given, settings
@@ -13,13 +11,13 @@ from deskraft.statemachine.accounts.registration.model import RegisterUser
 from deskraft.statemachine.accounts.sessions.model import RotateSession
 from deskraft.statemachine.protocol import KEEP_CLIENT_KEY_MS
 from deskraft.statemachine.record import CELLS_PER_DAY
-from deskraft.statemachine.snapshot import frames as snapshot_frames
 from deskraft.statemachine.snapshot.codec import CHUNK_BYTES, Header, Rows, Trailer
 from deskraft.statemachine.snapshot.tables import TABLES
 from deskraft.statemachine.state import SnapshotError, State, restore
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, MONTH_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.statemachine.support.snapshot import bodies, framed, rows_of
 
 
 @pytest.fixture(scope="module")
@@ -145,23 +143,6 @@ def test_truncated_or_extended_snapshot_is_rejected(written: bytes) -> None:
 
 
 # --- Valid frames with invalid contents -----------------------------------------------------------------------
-
-
-def bodies(written: bytes) -> list[bytes]:
-    return list(snapshot_frames.bodies([written]))
-
-
-def rows_of(table: str, rows: Any) -> bytes:
-    """Return the body of a frame that holds `rows` for `table`."""
-    return msgspec.msgpack.encode(Rows(table, 0, msgspec.Raw(msgspec.msgpack.encode(rows))))
-
-
-def framed(chunks: list[bytes]) -> list[bytes]:
-    chain, frames = b"", []
-    for chunk in chunks:
-        chain, frame = snapshot_frames.frame(chain, chunk)
-        frames.append(frame)
-    return frames
 
 
 def test_snapshot_rebuilt_from_its_frame_bodies_restores_same_state(written: bytes, world: World) -> None:

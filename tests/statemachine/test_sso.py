@@ -13,11 +13,9 @@ from deskraft.statemachine.accounts.sso import model as sso
 from deskraft.statemachine.accounts.sso import store
 from deskraft.statemachine.accounts.sso.model import SsoCommand
 from deskraft.statemachine.accounts.sso_settings.model import (
-    Provider,
     PutProvider,
     RemoveProvider,
     ResealSecret,
-    Sealed,
     SeedProviders,
     SetBreakGlass,
     SsoSettingsCommand,
@@ -30,9 +28,7 @@ from deskraft.statemachine.state import SnapshotError, restore
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import World
 from scripts.tools.model.snapshot_roundtrip import differences
-
-CORP = Provider("a", "A", "https://a", "c", None, (), "l", "m", "g", "root", "staff", (), "create", 1)
-SEALED = Sealed((("kid", b"box"),), (), b"")
+from tests.statemachine.support.sso import CORP, SEALED
 
 
 def any_command(world: World, rng: Random, name: str) -> Command:

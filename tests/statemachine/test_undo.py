@@ -13,39 +13,20 @@ from deskraft.statemachine.booking.bookings.model import LIVE, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
 from deskraft.statemachine.booking.undo import store
-from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist
-from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.limits import EXACT_UNDO_MS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.model import Outage, Policy, SpaceRules, ZoneRules
-from deskraft.statemachine.versions import VERSION
 from scripts.tools.model.builders import HOUR
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_charging import Market
-from tests.statemachine.test_decision import TEN, Office
+from tests.statemachine.support.charging import Market
+from tests.statemachine.support.decision import TEN, Office
+from tests.statemachine.support.undo import restore, send, upgraded
 
 LATER = TEN + 2 * CELLS_PER_DAY
 ANNS_DAYS = AccountKey("ann", "", "day")
-
-
-def upgraded(office, newest=VERSION):
-    for version in range(office.state.version + 1, newest + 1):
-        assert office.do(RaiseVersion(version)).ok
-    return office
-
-
-def send(office, command, user="root"):
-    return office.do(command, scope=user, session=f"s-{user}").code
-
-
-def restore(office, booking_id="b1", user="ann"):
-    booking = office.get(booking_id)
-    slots = (booking.end_cell - booking.start_cell) // HOUR
-    want = office.booking(booking.id, booking.seat_id, booking.start_cell, slots)
-    return send(office, RestoreBooking(want), user)
 
 
 def book_as_exception(office, *place):

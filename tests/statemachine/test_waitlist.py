@@ -38,24 +38,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
-
-
-def join(
-    world: World, name: str, seat: str = "A1", start: int = FREE_CELL, slots: int = 1, *, user: str = "ann"
-) -> Outcome:
-    want = BookSeat(f"b-{name}", "hq", seat, start, slots, world.grid())
-    return world.do(JoinWaitlist(name, want), scope=user, session=f"s-{user}")
-
-
-def waiting(outcome: Outcome) -> WaitlistEntry:
-    assert outcome.ok, outcome
-    assert isinstance(outcome.result, WaitlistEntry)
-    return outcome.result
-
-
-def status(world: World) -> str:
-    """Return the status of the waitlist entry "w1"."""
-    return world.state.waitlist.by_id["w1"].status
+from tests.statemachine.support.waitlist import join, status, waiting
 
 
 def rested(world: World) -> None:

@@ -21,7 +21,7 @@ from scripts.tools.benchmarks.worst.office import GENEROUS, REGULAR, SPACE, Offi
 from scripts.tools.benchmarks.worst.registry import ENTRIES
 from scripts.tools.benchmarks.worst.sizes import Size
 from scripts.tools.model.builders import HOUR
-from tests.statemachine.test_decision import Office as OfficeOfVersion3
+from tests.statemachine.support.decision import Office as OfficeOfVersion3
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 

@@ -33,7 +33,7 @@ from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import World
 from scripts.tools.servers.mail_server import MailServer, mail_server
-from tests.node.transports.test_mail import SECRET, Post
+from tests.node.transports.support.mail import SECRET, Post
 
 PAGE = "https://desks.example.org"
 HOUR_MS = 3_600_000

@@ -19,28 +19,13 @@ from nats.js.api import StreamConfig
 
 from deskraft.node.config.delivery import Nats, NatsTls
 from deskraft.node.config.yaml_source import ConfigValueError
-from deskraft.node.delivery.cloudevents import cloud_event, to_public_event
 from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Result, Retry
 from deskraft.node.delivery.transports.nats import NatsTransport, covers, message_id
-from deskraft.statemachine.delivery.sinks.model import Sink
-from deskraft.statemachine.state import State
-from scripts.tools.members.every_event import AT_MS, EVERY_EVENT
 from scripts.tools.ports import free_port
 from scripts.tools.servers.nats_server import NatsServer, nats_server
+from tests.node.transports.support.broker import delivery
 
 pytestmark = pytest.mark.system  # These tests need nats-server.
-
-SINK = Sink("broker", "broker", "active", None, (0, 0), 0, AT_MS, "1.0")
-
-
-def delivery(index: int, attempt: int = 1) -> Delivery:
-    """Return a delivery at log index `index`. Successive indexes cycle through all event types."""
-    event = EVERY_EVENT[index % len(EVERY_EVENT)]
-    public_event = to_public_event(event)
-    place = (index, 0)
-    return Delivery(
-        SINK, place, event, cloud_event("demo", place, public_event, public_event), attempt, AT_MS, State()
-    )
 
 
 @asynccontextmanager

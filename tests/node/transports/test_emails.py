@@ -15,14 +15,13 @@ from email.utils import parseaddr
 import pytest
 from msgspec import structs
 
-from deskraft.node.delivery.brand import Brand
 from deskraft.node.delivery.icalendar import uid_of
 from deskraft.node.delivery.localization import Language, Reader
 from deskraft.node.delivery.mail import content as mail_content
 from deskraft.node.delivery.mail.calendars import booking_part
 from deskraft.node.delivery.mail.content import MailContent
 from deskraft.node.delivery.mail.layout import html_of, plain_of
-from deskraft.node.delivery.mail.mime import Sender, mail_of
+from deskraft.node.delivery.mail.mime import mail_of
 from deskraft.statemachine.accounts.choices.model import OwnChoices
 from deskraft.statemachine.booking.approval.model import BookingApproved, BookingDeclined, BookingRequested
 from deskraft.statemachine.booking.bookings.model import (
@@ -45,6 +44,7 @@ from deskraft.statemachine.spaces.spaces.model import Seat, Space
 from deskraft.statemachine.state import State
 from scripts.tools.seeds import seed_of_run
 from scripts.tools.servers.mail_server import Received, received
+from tests.node.transports.support.emails import BRAND, SENDER
 
 SPACE = Space("hq", "Коворкинг на Мясницкой", "Europe/Moscow", 480, 1320, 60, (Seat("A1", "Стол 1"),), "1.0")
 START_CELL = int(datetime(2030, 12, 2, 7, tzinfo=UTC).timestamp()) // 300
@@ -56,8 +56,6 @@ RELEASED = structs.replace(BOOKING, status="released", cancelled_at_ms=BOOKED_MS
 REQUESTED = structs.replace(BOOKING, status="requested")
 DECLINED = structs.replace(BOOKING, status="declined", cancelled_at_ms=BOOKED_MS + 1, revision="82.0")
 MOVED = structs.replace(BOOKING, start_cell=START_CELL + 24, end_cell=START_CELL + 36, revision="75.0")
-BRAND = Brand("Kanal Hub")
-SENDER = Sender(Address("Дески, Инк.", "desk", "example.org"), "demo", BRAND)
 TO = "ann@example.com"
 
 

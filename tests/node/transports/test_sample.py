@@ -14,7 +14,7 @@ import pytest
 from deskraft.node.delivery.transports.ssrf_guard import AllowedHosts
 from deskraft.node.delivery.transports.webhook import WebhookMessage, WebhookPoster
 from scripts.tools.servers.receiver import Received, receiving
-from tests.node.transports.test_webhook import KEYS, PAYLOAD, RAW, SHOWN
+from tests.node.transports.support.webhook import KEYS, PAYLOAD, RAW, SHOWN
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "integrating" / "events.md"
 

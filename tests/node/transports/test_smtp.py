@@ -11,30 +11,11 @@ from typing import Any
 
 import pytest
 
-from deskraft.node.config.delivery import Security, Smtp
-from deskraft.node.delivery.transports import Delivered, Rejected, Result, Retry
+from deskraft.node.config.delivery import Security
+from deskraft.node.delivery.transports import Delivered, Rejected, Retry
 from deskraft.node.delivery.transports.smtp import MailServer as Client
 from scripts.tools.servers.mail_server import PASSWORD, USER, MailServer, authority, mail_server
-
-MAIL = b"From: desk@example.org\r\nTo: ann@example.com\r\nSubject: x\r\n\r\n.leading dot\r\n"
-
-
-def smtp(server: MailServer, security: Security = "none", ca_file: Path | None = None, **others: str) -> Smtp:
-    return Smtp("127.0.0.1", server.port, security, "desk@example.org", ca_file=str(ca_file or ""), **others)
-
-
-@asynccontextmanager
-async def client_of(given: Smtp) -> AsyncIterator[Client]:
-    client = Client(given, "desk@example.org")
-    try:
-        yield client
-    finally:
-        await client.close()
-
-
-async def sent(given: Smtp) -> Result:
-    async with client_of(given) as client:
-        return await client.send("ann@example.com", MAIL)
+from tests.node.transports.support.smtp import MAIL, client_of, sent, smtp
 
 
 async def test_email_arrives_unchanged() -> None:

@@ -23,9 +23,10 @@ from deskraft.node.delivery.transports import Delivered, Delivery, Rejected, Res
 from deskraft.node.delivery.transports import smtp as smtp_module
 from deskraft.node.delivery.transports.mail import MailTransport
 from deskraft.node.delivery.transports.smtp import MailServer as Client
+from scripts.tools.members.outbox_world import book, only_bookings, with_hooks
 from scripts.tools.servers.mail_server import PASSWORD, USER, MailServer, authority, mail_server
-from tests.node.test_outbox_runner import FakeGround, book, only_bookings, with_hooks
-from tests.node.transports.test_smtp import MAIL, sent, smtp
+from tests.node.support.outbox_runner import FakeGround
+from tests.node.transports.support.smtp import MAIL, sent, smtp
 
 
 def is_away(result: Result) -> bool:

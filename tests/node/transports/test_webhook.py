@@ -43,22 +43,8 @@ from deskraft.statemachine.delivery.sinks.model import Chat, Sink, Webhook, Webh
 from deskraft.statemachine.state import State
 from scripts.tools.members.every_event import EVERY_EVENT
 from scripts.tools.servers.receiver import Received, Receiver, hang, receiving, responding
+from tests.node.transports.support.webhook import KEYS, NAME, PAYLOAD, RAW, SHOWN, key_of
 
-KEYS = SigningKeys(Keyring(["a line of the members' secret file, long enough"]))
-NAME = KEYS.new_name()
-
-
-def key_of(name: str) -> tuple[bytes, str]:
-    """Return the test endpoint's key `name` in two forms: the raw signing bytes, and the text shown to the endpoint's owner."""
-    raw, shown = KEYS.raw("wh1", name), KEYS.shown("wh1", name)
-    assert raw is not None and shown is not None
-    return raw, shown
-
-
-RAW, SHOWN = key_of(NAME)
-PAYLOAD = json.dumps(
-    {"specversion": "1.0", "id": "7.0", "data": {"name": "Место у окна"}}, ensure_ascii=False
-).encode()
 LOOPBACK = AllowedHosts.of(["127.0.0.1"])
 
 

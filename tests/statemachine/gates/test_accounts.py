@@ -29,16 +29,11 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.delivery.notifications.model import ConfirmAddress, SetNotifications
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules
-from scripts.tools.model.builders import DAY_MS, HOUR_MS, World
-from tests.statemachine.test_meetings import send
-from tests.statemachine.test_sso import CORP, SEALED
-from tests.statemachine.test_waitlist import join, status
-
-
-def world_at(version: int) -> World:
-    world = World()
-    world.state.version = version
-    return world
+from scripts.tools.model.builders import DAY_MS, HOUR_MS
+from tests.statemachine.gates.support.accounts import world_at
+from tests.statemachine.support.meetings import send
+from tests.statemachine.support.sso import CORP, SEALED
+from tests.statemachine.support.waitlist import join, status
 
 
 @pytest.mark.parametrize(("version", "has_link"), [(2, True), (3, False)])

@@ -22,8 +22,8 @@ from deskraft.statemachine.delivery.notifications.model import (
 from deskraft.statemachine.delivery.notifications.rules import addressee
 from deskraft.statemachine.limits import ADDRESS_TRUSTED_AFTER_MS, BURST_MS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
-from tests.statemachine.test_meetings import VERA, emails, send, weekly_meeting
-from tests.statemachine.test_one_life import PROVIDER, Life
+from tests.statemachine.support.meetings import VERA, emails, send, weekly_meeting
+from tests.statemachine.support.one_life import PROVIDER, Life
 
 ADA = "ada@corp.example"
 

@@ -16,18 +16,11 @@ from deskraft.statemachine.cluster.upgrades.model import RaiseVersion
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.inventory.model import ChangeSeats
 from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Policy, SeatDetails, ZoneRules
-from scripts.tools.model.builders import FREE_CELL, HOUR, SEATS, new_space
+from scripts.tools.model.builders import FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
-from tests.statemachine.test_spaces import NOTHING, Premises, affected
-from tests.statemachine.test_waitlist import join, waiting
-
-LIMITS = "deskraft.statemachine.limits."
-
-
-def world_at(version: int, seats: tuple[str, ...] = SEATS) -> Premises:
-    world = Premises(spaces=(new_space(seats=seats),))
-    world.state.version = version
-    return world
+from tests.statemachine.gates.support.booking import LIMITS, world_at
+from tests.statemachine.support.spaces import NOTHING, Premises, affected
+from tests.statemachine.support.waitlist import join, waiting
 
 
 def double_the_log(world: Premises) -> None:

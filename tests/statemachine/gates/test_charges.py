@@ -16,8 +16,8 @@ from deskraft.statemachine.spaces.spaces.model import ChangeConsent, OnAffected,
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
-from tests.statemachine.gates.test_booking import LIMITS, world_at
-from tests.statemachine.test_spaces import Premises, affected
+from tests.statemachine.gates.support.booking import LIMITS, world_at
+from tests.statemachine.support.spaces import Premises, affected
 
 ANN = AccountKey("ann", "", "day")
 TODAY = EPOCH_DAY + FREE_CELL // CELLS_PER_DAY

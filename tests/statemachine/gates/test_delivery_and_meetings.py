@@ -49,11 +49,11 @@ from deskraft.statemachine.spaces.spaces.rules import affected_by_seat, token_of
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World, new_space
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import limited
-from tests.statemachine.gates.test_accounts import world_at
-from tests.statemachine.test_bursts import events_after
-from tests.statemachine.test_groups import place
-from tests.statemachine.test_meetings import emails, send, weekly_meeting
-from tests.statemachine.test_series import WEEK
+from tests.statemachine.gates.support.accounts import world_at
+from tests.statemachine.support.bursts import events_after
+from tests.statemachine.support.groups import place
+from tests.statemachine.support.meetings import emails, send, weekly_meeting
+from tests.statemachine.support.series import WEEK
 
 REMIND_ME = SetNotifications("", "en", (), 30)
 

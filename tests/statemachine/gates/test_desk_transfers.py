@@ -15,8 +15,8 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.passes import violations
 from scripts.tools.model.snapshot_roundtrip import differences
-from tests.statemachine.test_assignments import Office
-from tests.statemachine.test_meetings import send, weekly_meeting
+from tests.statemachine.support.assignments import Office
+from tests.statemachine.support.meetings import send, weekly_meeting
 
 
 @pytest.mark.parametrize("command", [TransferHoldings("bob", "ann", False, ()), DeleteAccount("bob")])

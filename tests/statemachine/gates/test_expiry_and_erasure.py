@@ -27,14 +27,9 @@ from deskraft.statemachine.state import restore
 from scripts.tools.benchmarks.worst.accounts import PROVIDER
 from scripts.tools.model.builders import DAY_MS, HOUR_MS, World
 from scripts.tools.small_limits import limited
+from tests.statemachine.gates.support.expiry_and_erasure import world_at
 
 LIMITS = "deskraft.statemachine.limits"
-
-
-def world_at(version: int) -> World:
-    world = World()
-    world.state.version = version
-    return world
 
 
 def log_in(session_id: str, user_id: str, lifetime_ms: int = DAY_MS) -> OpenSession:

@@ -4,8 +4,8 @@ import pytest
 
 from deskraft.statemachine.accounts.password_recovery.model import AskReset
 from deskraft.statemachine.limits import MAX_CODES_PER_NETWORK, MAX_CODES_PER_OFFICE
-from tests.statemachine.test_consent import request, want
-from tests.statemachine.test_one_life import Life
+from tests.statemachine.support.consent import request, want
+from tests.statemachine.support.one_life import Life
 
 
 @pytest.mark.parametrize(

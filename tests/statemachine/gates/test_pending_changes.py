@@ -4,8 +4,8 @@ import pytest
 
 from deskraft.statemachine.spaces.spaces.model import Policy, SpaceRules, ZoneRules
 from scripts.tools.model.builders import HOUR
-from tests.statemachine.test_approval import assert_valid
-from tests.statemachine.test_decision import TEN, Office
+from tests.statemachine.support.approval import assert_valid
+from tests.statemachine.support.decision import TEN, Office
 
 
 def with_shortened_request(version, start, **limits):

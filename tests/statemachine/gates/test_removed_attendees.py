@@ -9,7 +9,7 @@ from deskraft.statemachine.booking.rooms import rules
 from deskraft.statemachine.booking.rooms.model import AttendeeNotified, Invitations
 from deskraft.statemachine.booking.series.model import ChangeSeries
 from scripts.tools.model.builders import World
-from tests.statemachine.test_meetings import BOB, VERA, emails, send, weekly_meeting
+from tests.statemachine.support.meetings import BOB, VERA, emails, send, weekly_meeting
 
 
 def cancellations(world: World) -> int:

@@ -20,11 +20,12 @@ from deskraft.statemachine.booking.series.model import (
 )
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
-from scripts.tools.model.builders import DAY_MS
-from tests.statemachine.test_consent import log_in
-from tests.statemachine.test_decision import Office
-from tests.statemachine.test_meetings import BOB, FREE_CELL, OPEN_CELL, WEEK, emails, send, weekly_meeting
-from tests.statemachine.test_undo import restore, upgraded
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, OPEN_CELL
+from tests.statemachine.support.consent import log_in
+from tests.statemachine.support.decision import Office
+from tests.statemachine.support.meetings import BOB, emails, send, weekly_meeting
+from tests.statemachine.support.series import WEEK
+from tests.statemachine.support.undo import restore, upgraded
 
 
 def before_and_after(gate: int, before: object, after: object) -> pytest.MarkDecorator:

@@ -1,0 +1,14 @@
+"""Shared helpers for the tests of sample member."""
+
+from __future__ import annotations
+
+from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_LOGIN
+from tests.api.conftest import Node
+
+
+async def add_sample_member(node: Node) -> str:
+    """Create the sample member and the sample group, and return the member's id."""
+    admin, user_id = await node.admin(), await node.register(SAMPLE_LOGIN)
+    assert (await node.post("/api/v1/admin/groups", {"id": SAMPLE_GROUP, "name": "Sample people"}, admin)).ok
+    assert (await node.post(f"/api/v1/admin/groups/{SAMPLE_GROUP}/members", {"add": [user_id]}, admin)).ok
+    return user_id

@@ -1,0 +1,79 @@
+"""Shared helpers for the tests of storage."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import cache
+
+from msgspec import structs
+
+from deskraft.node.raft.log import Entry
+from deskraft.node.raft.membership import Configuration, ConfigurationAt, bootstrap_configuration
+from deskraft.node.storage import data_directory
+from deskraft.node.storage.disk import Disk
+from deskraft.node.storage.snapshot_files import (
+    SnapshotHead,
+    SnapshotWriter,
+)
+from deskraft.statemachine.state import State
+from scripts.tools.model import builders
+
+SEGMENT_BYTES = 32 << 10
+
+
+def cluster_yml(*ids: str, raft_port: int = 7000) -> ConfigurationAt:
+    """Return the bootstrap configuration of a cluster.yml that lists the given nodes."""
+    return ConfigurationAt(
+        0, bootstrap_configuration({id_: (f"{id_}:{raft_port}", f"{id_}:8000") for id_ in ids})
+    )
+
+
+BOOTSTRAP_COMMAND = cluster_yml("n1", "n2", "n3")
+BOOTSTRAPPED = Configuration(
+    "f" * 32,
+    tuple(
+        structs.replace(member, incarnation=f"disk of {member.id}")
+        for member in BOOTSTRAP_COMMAND.configuration.members
+    ),
+)
+IN_FORCE = ConfigurationAt(1, BOOTSTRAPPED)
+IDENTITY = data_directory.DiskIdentity(1, "desks", "n1", "1" * 32, BOOTSTRAP_COMMAND)
+
+
+def entry(index: int, term: int = 1) -> Entry:
+    return b"\x00" + f"command {index} ".encode().ljust(200, b"."), index, term
+
+
+def extend(opened: data_directory.Opened, indexes: Iterable[int], term: int = 1) -> None:
+    """Durably append the entries, one frame each, as the journal's thread does."""
+    opened.journal.setCurrentTerm(term, "n1")
+    for index in indexes:
+        opened.journal.add(*entry(index, term))
+        flush(opened)
+
+
+def flush(opened: data_directory.Opened) -> None:
+    for payload, max_index in opened.journal.take_frames():
+        opened.log.append([payload], max_index, opened.journal.preamble())
+
+
+@cache
+def some_state(index: int) -> State:
+    """Return a non-empty state that has been applied up to `index`. The tests share it, so they must not change it."""
+    world = builders.World()
+    while world.state.index < index:
+        world.do(builders.bootstrap_command())
+    return world.state
+
+
+def write_snapshot(
+    disk: Disk, opened: data_directory.Opened, index: int, placed: ConfigurationAt = IN_FORCE
+) -> str:
+    head = SnapshotHead(opened.journal.entry_at(index - 1), opened.journal.entry_at(index), placed)
+    writer = SnapshotWriter(disk, head, some_state(index).freeze())
+    writer.write_all()
+    return writer.publish()
+
+
+def reopened(disk: Disk) -> data_directory.Opened:
+    return data_directory.open_storage(disk, IDENTITY, SEGMENT_BYTES)

@@ -1,0 +1,70 @@
+"""Shared helpers for the tests of shares."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import count
+
+from deskraft.statemachine import gates
+from deskraft.statemachine.accounts.registration.model import (
+    RegisterUser,
+)
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import SetBlocked
+from deskraft.statemachine.booking.bookings.model import BookSeat
+from deskraft.statemachine.booking.front_desk.model import BookFor
+from deskraft.statemachine.booking.rooms.model import BookRoom, Invitations, Invitee
+from deskraft.statemachine.booking.series.model import BookSeries, CancelSeries
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.record import CELLS_PER_DAY
+from deskraft.statemachine.spaces.spaces.model import Policy, SeatDetails, SpaceRules
+from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, World
+
+VERA = (Invitee("vera"),)
+WITH_SHARES = gates.MEETING_SHARES  # All per-account shares start with this rules version.
+
+
+class Office(World):
+    """A world with the users Ann, Bob, Eve and Vera, in which A1 is a room."""
+
+    def __init__(self, version: int = WITH_SHARES) -> None:
+        super().__init__()
+        self.state.version = version
+        self._numbers: Iterator[int] = count()
+        assert self.set_rules(SpaceRules("hq", policy=Policy(live_bookings=1_000))).ok
+        self.state.put_seat_details(SeatDetails("hq", "A1", "Hall", kind="room", capacity=200))
+        for user in "eve", "vera":
+            assert self.do(RegisterUser(user, user, user, f"hash-{user}"), scope=f"login:{user}").ok
+            self.log_in(user)
+
+    def log_in(self, user: str) -> None:
+        assert self.do(OpenSession(f"s-{user}", user, f"hash-{user}", "", MONTH_MS), scope=f"login:{user}").ok
+
+    def block(self, user: str, *, blocked: bool = True) -> None:
+        assert self.do(SetBlocked(user, blocked), session="s-root").ok
+
+    def free_slot(self) -> BookSeat:
+        number = next(self._numbers)
+        start = FREE_CELL + number // 8 * CELLS_PER_DAY + number % 8 * HOUR
+        return self.booking(f"m{number}", "A1", start, grid=self.grid((start, 1)))
+
+    def meet(self, user: str, invitees: tuple[Invitee, ...] = VERA) -> Outcome:
+        command = BookRoom(BookFor("", "", "", self.free_slot()), Invitations(invitees))
+        return self.do(command, session=f"s-{user}")
+
+    def series(self, user: str, dates: int, invitees: tuple[Invitee, ...], *, cancel: bool) -> Outcome:
+        items = tuple(self.free_slot() for _ in range(dates))
+        name = f"series-{items[0].booking_id}"
+        command = BookSeries(name, "FREQ=DAILY", True, items, "", Invitations(invitees))
+        outcome = self.do(command, session=f"s-{user}")
+        if outcome.ok and cancel:
+            assert self.do(CancelSeries(name, "", ""), session=f"s-{user}").ok
+        return outcome
+
+    def fill(self, user: str, invitees: tuple[Invitee, ...] = VERA) -> int:
+        """Book meetings until one is refused, and return the number of meetings booked."""
+        booked = 0
+        while (outcome := self.meet(user, invitees)).ok:
+            booked += 1
+        assert outcome.code == "too-many-meetings"
+        return booked
