@@ -27,6 +27,7 @@ class Job:
         self.collected = 0
         self.slow_tests: dict[str, float] = {}
         self.skip_reasons: Counter[str] = Counter()
+        self.notes: list[str] = []
         self._outcomes: Counter[str] = Counter()
         self._command = list(command)
         self._output = folder / f"{name}.log"
@@ -104,6 +105,7 @@ class Job:
                 self.collected = result["collected"]
                 continue
             self._outcomes[result["outcome"]] += 1
+            self.notes += result["notes"]
             if result["outcome"] == "skipped":
                 self.skip_reasons[result["skip_reason"]] += 1
             if result["is_slow"]:
@@ -146,6 +148,7 @@ def verdict(jobs: Sequence[Job], warnings: Sequence[str]) -> str:
         lines += [f"{seconds:6.1f} s  {test}" for seconds, test in slow]
     for job in jobs:
         lines += [f"NOT JUDGED, {count} skipped: {reason}" for reason, count in job.skip_reasons.items()]
+        lines += job.notes
     totals = f"{sum(job.passed for job in jobs)} passed, {sum(job.failed for job in jobs)} failed"
     skipped = sum(job.skipped for job in jobs)
     if skipped:

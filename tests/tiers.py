@@ -62,7 +62,10 @@ def _skip_reason(report: pytest.TestReport) -> str:
 
 
 class ResultsFile:
-    """Writes the number of collected tests, and then each test's outcome and duration, including its fixtures."""
+    """Writes the number of collected tests, and then each test's outcome and duration, including its fixtures.
+
+    A test reports something without failing by `record_property("note", text)`.
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -94,6 +97,7 @@ class ResultsFile:
                 seconds=seconds,
                 is_slow=is_slow,
                 skip_reason=self._skip_reasons.pop(test, ""),
+                notes=[text for name, text in report.user_properties if name == "note"],
             )
 
     def _write(self, **result: object) -> None:

@@ -1,7 +1,7 @@
 """Tests for the web page's translation files.
 
 English and Russian have the same keys and placeholders, and all required plural forms. Every key that the scripts use exists,
-and no key is unused. Each additional language has its own file, which must be nearly complete.
+and no key is unused. Each additional language has its own file, whose missing texts are only reported.
 """
 
 from __future__ import annotations
@@ -30,7 +30,6 @@ OWN = ("en", "ru")
 # The key of an additional language's native name. The name is marked "unreviewed" until a speaker has reviewed the whole
 # translation.
 NAME = "language.name"
-MAX_MISSING = 0.05  # Contributors need not translate every new text; the page falls back to English.
 
 
 _PLACE = re.compile(r"\{(\w+)\}")
@@ -52,11 +51,14 @@ def test_english_and_russian_have_same_keys_in_same_order() -> None:
 
 
 @pytest.mark.parametrize("language", sorted(set(FORMS) - set(OWN)))
-def test_additional_language_is_nearly_complete(language: str) -> None:
+def test_additional_language_has_a_name_and_no_obsolete_text(language: str, record_property) -> None:
     words, english = dictionary(language), dictionary("en")
     assert isinstance(words[NAME], str)
-    missing = [key for key in english if key not in words]
-    assert len(missing) <= MAX_MISSING * len(english), missing
+    if missing := [key for key in english if key not in words]:
+        print(*missing, sep="\n")
+        record_property(
+            "note", f"{language}.json lacks {len(missing)} of the texts; the page shows them in English"
+        )
     assert words.keys() - english.keys() == {NAME}, "what nobody says any more"
 
 

@@ -5,13 +5,15 @@ Simulations are rerun with the safeguard only in the nightly suite.
 A pinned seed is tried first. A seed produces a different simulation when code that draws random numbers changes, so the other
 seeds of the defect's budget are tried next. If none exposes the defect, the test fails, because a checker may have gone blind.
 
-`python -m scripts.tools.planted_defects.search --all --pin` updates the pinned seeds, which keeps these tests fast.
+`python -m scripts.tools.planted_defects.search` updates the pinned seeds, which keeps these tests fast.
 """
 
 from __future__ import annotations
 
 import importlib
 import re
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 import pytest
 from hypothesis import Phase, find, settings
@@ -20,7 +22,7 @@ from scripts.tools.members.harness import real_clock_afterwards
 from scripts.tools.model.logs import Batch, logs
 from scripts.tools.planted_defects.planted import CONTROLS
 from scripts.tools.planted_defects.registry import CAUGHT, Directed, Elsewhere, InLogs, InWorld, pinned_seeds
-from scripts.tools.planted_defects.search import complaint, search
+from scripts.tools.planted_defects.search import complaint, main, search
 from tests.simulation.conftest import rare_garbage_collection
 
 __all__ = ["rare_garbage_collection", "real_clock_afterwards"]
@@ -53,7 +55,7 @@ def test_simulation_detects_planted_defect(name: str) -> None:
     assert isinstance(control.by, InWorld)
     assert search(control, control.by, control.by.budget) is not None, (
         f"no seed exposes {name}. Either its checker is blind, or more seeds are needed: "
-        f"python -m scripts.tools.planted_defects.search {name} --seeds 200 --pin"
+        "python -m scripts.tools.planted_defects.search"
     )
 
 
@@ -127,3 +129,22 @@ def test_every_required_row_has_planted_defect() -> None:
 def test_pinned_seeds_match_simulated_defects() -> None:
     assert sorted(pinned_seeds()) == sorted(names(InWorld))
     assert set(RARE) <= set(names(InWorld))
+
+
+@pytest.mark.parametrize(
+    ("fails_with_guard", "status", "pins"), [(False, 0, {"rule-raises": 150}), (True, 1, {})]
+)
+def test_search_pins_a_seed_beyond_the_budget_unless_the_product_fails_too(
+    fails_with_guard, status, pins, monkeypatch, tmp_path
+) -> None:
+    def run(_self, seed, *, guarded):
+        if seed == 150 and (fails_with_guard or not guarded):
+            raise AssertionError("exposed")
+
+    control = replace(CONTROLS["rule-raises"], expected_text="exposed")
+    monkeypatch.setattr(InWorld, "run", run)
+    monkeypatch.setattr("scripts.tools.planted_defects.registry.SEEDS", tmp_path / "seeds.json")
+    monkeypatch.setattr("scripts.tools.planted_defects.search.CONTROLS", {control.name: control})
+    monkeypatch.setattr("scripts.tools.planted_defects.search.ProcessPoolExecutor", ThreadPoolExecutor)
+    assert main([]) == status
+    assert pinned_seeds() == pins

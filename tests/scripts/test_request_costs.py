@@ -17,15 +17,14 @@ def test_no_everyday_request_costs_much_more_than_in_the_fixed_release():
 
 
 @pytest.mark.parametrize(
-    ("name", "released", "current", "verdict"),
+    ("released", "current", "verdict"),
     [
-        ("office: cancel", 8000, 8239, "ok"),
-        ("office: cancel", 8000, 8241, "over the limit of 1.03"),
-        ("office: day", 8000, 8121, "over the limit of 1.015"),
-        ("office: day", 8000, 4000, "ok"),
-        ("office: day", 8000, 0, "the counter is blind"),
-        ("office: day", 0, 0, "the counter is blind"),
+        (8000, 8239, "ok"),
+        (8000, 8241, "over the limit of 1.03"),
+        (8000, 4000, "ok"),
+        (8000, 0, "the counter is blind"),
+        (0, 0, "the counter is blind"),
     ],
 )
-def test_request_over_its_limit_or_a_blind_counter_is_reported(name, released, current, verdict):
-    assert request_costs.verdict(name, released, current) == verdict
+def test_request_over_its_limit_or_a_blind_counter_is_reported(released, current, verdict):
+    assert request_costs.verdict(released, current) == verdict

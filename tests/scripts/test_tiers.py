@@ -12,7 +12,7 @@ SUITE = """
 import time
 import pytest
 
-def test_fast(): pass
+def test_fast(record_property): record_property("note", "a text is missing")
 def test_slow(): time.sleep(0.6)
 def test_skipped(): pytest.skip("no browser")
 
@@ -56,7 +56,8 @@ def verdict_of(jobs, tmp_path, monkeypatch):
 
 
 def test_slow_test_of_first_tier_is_named_without_failing_the_run(verdict_of):
-    summary, _, slow, skipped, totals = verdict_of("first")
+    summary, _, slow, skipped, note, totals = verdict_of("first")
+    assert note == "a text is missing"
     assert skipped == "NOT JUDGED, 1 skipped: no browser"
     assert summary.startswith("ok ")
     assert slow.endswith("test_suite.py::test_slow")

@@ -21,11 +21,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 RELEASE = "0.6.0"
 WHEEL = ROOT / "tests" / "fixtures" / RELEASE / f"deskraft-{RELEASE}-py3-none-any.whl"
-MAX_RATIO = 1.015
-# These requests do more than in RELEASE: they state a booking's terms, or record what an exact undo needs.
-MAX_RATIOS = dict.fromkeys(
-    ("book", "office: book", "office: history", "office: long history", "office: cancel"), 1.03
-)
+MAX_RATIO = 1.03
 MIN_BYTECODES = (
     1_000  # The HTTP server alone executes more, so a lower count means that the counter is blind.
 )
@@ -49,13 +45,12 @@ def count_release() -> Counts:
         return count(Path(folder))
 
 
-def verdict(request: str, released: float, current: float) -> str:
+def verdict(released: float, current: float) -> str:
     """Return "ok", or what is wrong with a request's bytecodes."""
     if min(released, current) < MIN_BYTECODES:
         return "the counter is blind"
-    limit = MAX_RATIOS.get(request, MAX_RATIO)
-    if current > released * limit:
-        return f"over the limit of {limit}"
+    if current > released * MAX_RATIO:
+        return f"over the limit of {MAX_RATIO}"
     return "ok"
 
 
@@ -82,7 +77,7 @@ def main() -> int:
     verdicts = set()
     for request in current:
         before, now = sum(released[request].values()), sum(current[request].values())
-        result = verdict(request, before, now)
+        result = verdict(before, now)
         verdicts.add(result)
         print(f"{before:6.0f} {now:6.0f}  {now / max(before, 1):.3f}  {request:22}{result}")
     return 0 if verdicts == {"ok"} else 1

@@ -112,7 +112,7 @@ def pinned_seeds() -> dict[str, int]:
     return seeds
 
 
-def pin(name: str, seed: int) -> None:
-    """Store the seed that exposes the named control's defect in seeds.json."""
-    seeds = pinned_seeds() | {name: seed}
+def pin(new_seeds: dict[str, int]) -> None:
+    """Store these seeds, by control name, in seeds.json."""
+    seeds = pinned_seeds() | new_seeds
     SEEDS.write_text(json.dumps(dict(sorted(seeds.items())), indent=2) + "\n")

@@ -1,10 +1,10 @@
 """Find the simulator seeds that expose the planted defects, and pin them.
 
-    python -m scripts.tools.planted_defects.search NAME --seeds 200     try seeds until the defect is detected; print the failure
-    python -m scripts.tools.planted_defects.search --all --pin          search for all simulated controls; write seeds.json
+    python -m scripts.tools.planted_defects.search          replace every seed in seeds.json that no longer exposes its defect
+    python -m scripts.tools.planted_defects.search NAME     only print a seed that exposes this defect, and the failure
 
 A seed reproduces a run only while the code that consumes its random numbers is unchanged. After a change to the product or the
-simulator, the controls fall back to trying their whole budget of seeds; `--all --pin` then updates the pinned seeds.
+simulator, a defect's test falls back to its budget of seeds, which is slow and may find none. This search goes beyond the budget.
 """
 
 from __future__ import annotations
@@ -12,10 +12,14 @@ from __future__ import annotations
 import argparse
 import re
 import sys
-import time
+from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
 
 from scripts.tools.planted_defects.planted import CONTROLS
 from scripts.tools.planted_defects.registry import CAUGHT, Control, InWorld, pin, pinned_seeds
+
+DEFAULT_SEEDS = 200
 
 
 def complaint(by: InWorld, seed: int, *, guarded: bool) -> str | None:
@@ -39,46 +43,63 @@ def search(control: Control, by: InWorld, seeds: int) -> tuple[int, str] | None:
     return None
 
 
-def main() -> int:
-    """Run the search. Return exit code 0 if every selected defect was detected within its seed budget, otherwise 1."""
+def _find_seed(name: str, seeds: int) -> tuple[int | None, str]:
+    """Return a seed that may be pinned, or None, and a line about the search."""
+    control = CONTROLS[name]
+    assert isinstance(control.by, InWorld)
+    exposure = search(control, control.by, seeds)
+    if exposure is None:
+        return None, f"NOT FOUND in {seeds} seeds; its checker may be blind"
+    seed, failure = exposure
+    is_new = seed != pinned_seeds().get(name)
+    if is_new and (real_failure := complaint(control.by, seed, guarded=True)):
+        return None, f"seed {seed} FAILS WITHOUT THE DEFECT too: {real_failure}"
+    return seed, f"seed {seed}: {failure[:140]}"
+
+
+def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="python -m scripts.tools.planted_defects.search", description=__doc__
+        prog="python -m scripts.tools.planted_defects.search",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("names", nargs="*", metavar="NAME")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="without a name, the default is --all --pin")
     parser.add_argument(
         "--all",
         action="store_true",
         help="search for every planted defect that is caught in simulated clusters",
     )
     parser.add_argument(
-        "--seeds", type=int, help="how many seeds to try (default: each planted defect's budget)"
+        "--seeds", type=int, default=DEFAULT_SEEDS, help="how many seeds to try (default %(default)s)"
     )
     parser.add_argument("--pin", action="store_true", help="write the seeds found to seeds.json")
-    arguments = parser.parse_args()
+    arguments = parser.parse_args(argv)
     if unknown := [name for name in arguments.names if name not in CONTROLS]:
         parser.error(f"no such planted defect: {', '.join(unknown)}")
     if not arguments.all and not arguments.names:
-        parser.error("name a planted defect, or give --all")
-    wanted = [control for name, control in CONTROLS.items() if (arguments.all or name in arguments.names)]
-    missed = 0
-    for control in wanted:
-        if not isinstance(control.by, InWorld):
-            if not arguments.all:
-                print(f"{control.name} is not detected by simulation: {type(control.by).__name__}")
-            continue
-        begun = time.monotonic()
-        found = search(control, control.by, arguments.seeds or control.by.budget)
-        took = f"{time.monotonic() - begun:.1f} s"
-        if found is None:
-            missed += 1
-            print(f"{control.name}: NOT FOUND ({took})", flush=True)
-            continue
-        print(f"{control.name}: seed {found[0]}: {found[1][:140]} ({took})", flush=True)
-        if arguments.pin:
-            pin(control.name, found[0])
-    if arguments.pin:
-        print("Update the reference: python scripts/make_reference.py")
-    return 1 if missed else 0
+        arguments.all = arguments.pin = True
+    return arguments
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Search on all cores. Return 0 if every selected defect has a seed, otherwise 1."""
+    arguments = _arguments(argv)
+    simulated = [name for name, control in CONTROLS.items() if isinstance(control.by, InWorld)]
+    for name in arguments.names:
+        if name not in simulated:
+            print(f"{name} is not detected by simulation: {type(CONTROLS[name].by).__name__}")
+    names = [name for name in simulated if arguments.all or name in arguments.names]
+    seeds = {}
+    with ProcessPoolExecutor() as pool:
+        results = pool.map(partial(_find_seed, seeds=arguments.seeds), names)
+        for name, (seed, line) in zip(names, results, strict=True):
+            print(f"{name}: {line}", flush=True)
+            if seed is not None:
+                seeds[name] = seed
+    if arguments.pin:  # The workers read the file, so it is written after they have ended.
+        pin(seeds)
+    print(f"{len(seeds)} of {len(names)} planted defects have a seed")
+    return int(len(seeds) < len(names))
 
 
 if __name__ == "__main__":
