@@ -47,6 +47,7 @@ class LinkOwner(Protocol):
     @property
     def on_frame(self) -> Callable[[str, bytes], None]: ...
 
+    def hears(self, peer_id: str) -> bool: ...
     def may_be(self, introduction: Introduction, certificate: bytes) -> bool: ...
     def dialled_up(self, peer_id: str, link: DialledLink, verdict: Verdict) -> None: ...
     def dialled_refused(self, peer_id: str, verdict: Verdict) -> None: ...
@@ -82,7 +83,9 @@ class DialledLink(asyncio.Protocol):
         self.transport = cast(asyncio.Transport, transport)
         seal = _Seal(transport, dialled=True)
         self.sealed = seal.binding != b""
-        self._end = Dialler(self._owner.party, self._peer_id, secrets.token_bytes(NONCE_BYTES), seal.binding)
+        nonce = secrets.token_bytes(NONCE_BYTES)
+        hears_listener = self._owner.hears(self._peer_id)
+        self._end = Dialler(self._owner.party, self._peer_id, nonce, seal.binding, hears_listener)
         self.transport.write(self._end.opening())
 
     def data_received(self, data: bytes) -> None:
@@ -92,7 +95,7 @@ class DialledLink(asyncio.Protocol):
         try:
             reply = self._end.received(data)
         except LinkError as error:
-            self._abort(str(error))
+            self.close(str(error))
             return
         verdict = self._end.verdict
         if verdict is None:
@@ -117,9 +120,10 @@ class DialledLink(asyncio.Protocol):
             return  # uvloop raises on a write to a closed transport. `connection_lost` will be called next.
         self.transport.write(b"".join(unsent))
         if self.transport.get_write_buffer_size() > MAX_UNSENT_BYTES:
-            self._abort("it is not reading the data sent to it")
+            self.close("it is not reading the data sent to it")
 
-    def _abort(self, why: str) -> None:
+    def close(self, why: str) -> None:
+        """Abort the connection and log the reason."""
         log.warning("link to %s closed: %s", self._peer_id, why)
         self.abort()
 
@@ -152,6 +156,7 @@ class AcceptedLink(asyncio.Protocol):
     def __init__(self, owner: LinkOwner) -> None:
         self._owner = owner
         self._certificate = b""
+        self._has_received = False
         self.sealed = False  # True if the link uses TLS.
         self.peer_id: str | None = None  # Set once the peer is authenticated.
         self.transport: asyncio.Transport | None = None
@@ -175,6 +180,7 @@ class AcceptedLink(asyncio.Protocol):
         assert self.transport is not None
         if self.transport.is_closing():
             return
+        self._has_received = True
         try:
             if response := self._end.received(data):
                 self._respond(response)
@@ -184,6 +190,12 @@ class AcceptedLink(asyncio.Protocol):
             self.transport.abort()
         except LinkError as error:
             self.close(str(error))
+
+    def take_progress(self) -> bool:
+        """Return whether any byte has arrived since the last call."""
+        has_received = self._has_received
+        self._has_received = False
+        return has_received
 
     def _respond(self, answer: bytes) -> None:
         assert self.transport is not None

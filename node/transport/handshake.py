@@ -129,17 +129,26 @@ class _FrameKey:
 class Dialler:
     """The sending end of a link. Send the result of `opening` first, then the result of `received`, and then frames.
 
-    `binding` ties the keys to the TLS certificates of both ends; it is b"" without TLS.
+    `binding` ties the keys to the TLS certificates of both ends; it is b"" without TLS. `hears_listener` completes the
+    party's introduction.
     """
 
-    def __init__(self, party: Party, peer_id: str, nonce: bytes, binding: bytes = b"") -> None:
+    def __init__(
+        self,
+        party: Party,
+        peer_id: str,
+        nonce: bytes,
+        binding: bytes = b"",
+        hears_listener: bool | None = None,
+    ) -> None:
         kid = party.secret.active_kid
         # Derive the keys now, because the secret may be rotated before the response arrives.
         self._hello_key, self._accept_key, self._session_key = (
             _derived(party, purpose, kid, binding) for purpose in (_HELLO, _ACCEPT, _SESSION)
         )
+        introduction = msgspec.structs.replace(party.introduce(), hears_listener=hears_listener)
         self._hello = msgspec.msgpack.encode(
-            Hello(_VERSION, party.cluster, peer_id, kid, nonce, party.introduce())
+            Hello(_VERSION, party.cluster, peer_id, kid, nonce, introduction)
         )
         self._received = b""
         self._key: _FrameKey | None = None

@@ -37,7 +37,7 @@ RACERS = 100
 LOST_ANSWERS = 5
 ROUNDS = [(False, False), (False, True), (True, True)]  # The `long` and `alone` arguments of each `_Round`.
 LINKS_GIVEN_UP_SECONDS = (
-    # After this time, peers have dropped and redialled their connections to a paused node (node/asyncio_driver.py).
+    # After this time, peers have dropped and redialled their connections to a paused node (node/transport/link_watch.py).
     5.0
 )
 HAMMER_SECONDS = 0.7

@@ -6,6 +6,7 @@ import asyncio
 import dataclasses
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from unittest.mock import ANY
 
 import pytest
 
@@ -38,9 +39,7 @@ async def test_handshake_sends_disk_id_and_config_index_and_returns_accept_or_re
     """
     one, two = await net.end("n1"), await net.end("n2")
     await until(lambda: "n2" in one.up and "n1" in two.up and one.accepted and two.accepted)
-    assert one.accepted == [
-        Introduction("n2", "disk of n2", "f" * 32, one.accepted[0].configuration_index, two.raft)
-    ]
+    assert one.accepted == [Introduction("n2", "disk of n2", "f" * 32, ANY, two.raft, hears_listener=ANY)]
     assert two.greeted == [("n1", WELCOME)]
     two.mesh.redial("n1")
     await until(lambda: len(one.accepted) == 2 and two.ups == 2)

@@ -260,7 +260,7 @@ def test_chunks_are_pipelined_on_high_latency_link(pair: _Pair) -> None:
 def test_slow_link_gets_few_duplicate_bytes_and_no_long_silence(pair: _Pair, bytes_per_second: int) -> None:
     """Repeated offers must not cause a chunk that is still in flight to be sent again and again.
 
-    No chunk may take so long that the receiver considers the link dead (`node.asyncio_driver.REDIAL_AFTER_SECONDS`).
+    No chunk may take so long that a receiver of release 0.8.0, which counts only whole frames, considers the link dead.
     """
     pair.publish(1_000)
     sent_bytes, longest, free_at = 0, 0.0, pair.now

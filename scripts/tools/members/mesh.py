@@ -118,7 +118,7 @@ class End:
 
 
 class Proxy:
-    """A TCP proxy between two members that records traffic and can freeze, corrupt or cut it on demand."""
+    """A TCP proxy between two members that records traffic and can freeze, slow, forget, corrupt or cut it on demand."""
 
     def __init__(self, port: int, target_port: int) -> None:
         self.port = port
@@ -127,6 +127,8 @@ class Proxy:
         self.answered: list[bytearray] = []
         self.flip_at: int | None = None  # The offset of one byte to corrupt in the dialler's stream.
         self.frozen = asyncio.Event()
+        self.bytes_per_second = 0  # 0 means unlimited.
+        self._forgotten: set[asyncio.StreamWriter] = set()
         self._writers: set[asyncio.StreamWriter] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         self._server: asyncio.Server | None = None
@@ -158,7 +160,11 @@ class Proxy:
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, record: bytearray, spoil: bool
     ) -> None:
         with suppress(OSError):
-            while data := await reader.read(65536):
+            while data := await reader.read(self.bytes_per_second or 65536):
+                if self.bytes_per_second:
+                    await asyncio.sleep(len(data) / self.bytes_per_second)
+                if writer in self._forgotten:
+                    continue
                 if spoil and self.frozen.is_set():
                     await asyncio.Event().wait()
                 start = len(record)
@@ -169,7 +175,12 @@ class Proxy:
                     self.flip_at = None
                 writer.write(data)
                 await writer.drain()
-        writer.transport.abort()
+        if writer not in self._forgotten:
+            writer.transport.abort()
+
+    def forget(self) -> None:
+        """Discard everything on the open connections, even their closing, as a firewall does. New connections work."""
+        self._forgotten |= self._writers
 
     def cut(self) -> None:
         for writer in self._writers:

@@ -35,7 +35,7 @@ LONG_DELAY_SECONDS = (0.01, 0.1)
 LONG_DELAY_SHARE = 0.03
 # The probability that sending into a partition makes the sender close the connection.
 NOTICED_IN_CUT_SHARE = 0.02
-# `node.asyncio_driver` redials after 1.5 s of silence plus another 3 s.
+# `node.transport.link_watch` redials after this much silence.
 HALF_OPEN_SECONDS = (
     4.5,
     5.0,
@@ -279,7 +279,7 @@ class Network:
     def _garbled(self, link: Link, connection: Connection, frame: bytes) -> bytes:
         """Return the damaged bytes to deliver instead of the frame.
 
-        The length prefix is never corrupted: a larger length would look like silence, which `node.asyncio_driver` detects.
+        The length prefix is never corrupted: a larger length would look like silence, which `node.transport.link_watch` detects.
         """
         connection.garbled = True
         garble, link.garble = link.garble, ""
