@@ -32,7 +32,7 @@ MODULES = (
     "encodings.idna",
     "uvloop",
 )
-CLUSTERS = ("test", "demo")  # A node of another cluster builds its own OpenAPI document.
+CLUSTERS = ("test", "demo")  # A node of another cluster builds its own routes.
 MESSAGE_BYTES = 1 << 18
 PR_SET_PDEATHSIG = 1  # The value is from linux/prctl.h.
 _CREDENTIALS = struct.Struct("iII")  # The process, user and group ids of SO_PEERCRED.
