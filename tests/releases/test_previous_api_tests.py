@@ -45,20 +45,26 @@ def previous_release() -> tuple[str, str]:
 
 
 def check_out(commit: str, folder: Path) -> list[str]:
-    """Fill `folder` with today's tree and the commit's API tests, and return the paths of those tests."""
+    """Fill `folder` with today's tree and the commit's test modules, and return the paths of its API tests.
+
+    The modules of the other folders are needed because API tests up to 0.8.0 import helpers from them.
+    """
     shutil.copytree(ROOT / "tests", folder / "tests", ignore=shutil.ignore_patterns("__pycache__"))
     for entry in ROOT.iterdir():
         if entry.name != "tests" and not entry.name.startswith("."):
             (folder / entry.name).symlink_to(entry)
-    names = git("ls-tree", "--name-only", commit, "tests/api/").split()
-    chosen = [name for name in names if fnmatchcase(Path(name).name, "test_*.py")]
-    for name in chosen:
+    names = git("ls-tree", "-r", "--name-only", commit, "tests/").split()
+    modules = [name for name in names if fnmatchcase(Path(name).name, "test_*.py")]
+    for name in modules:
         text = git("show", f"{commit}:{name}")
-        for old, new in DIFFERENCES["moved"].get(Path(name).stem, {}).items():
+        for old, new in (
+            DIFFERENCES["moved"].get(name.removeprefix("tests/api/").removesuffix(".py"), {}).items()
+        ):
             assert old in text, f"{name} does not contain {old}"
             text = text.replace(old, new)
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text, encoding="utf-8")
-    return chosen
+    return [name for name in modules if Path(name).parent == Path("tests/api")]
 
 
 def pytest_command(version: str) -> list[str]:
