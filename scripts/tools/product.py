@@ -1,31 +1,70 @@
-"""Identifies the code that simulation and chaos runs test: the shipped files and the pinned dependencies, without the web page
-and the command line.
-"""
+"""Names the parts of the product that a recorded run depends on, and hashes them, so that an edit repeats only the runs it can affect."""
 
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable, Iterator
 from hashlib import blake2b
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PACKAGES = ("api", "client", "deskraft", "node", "statemachine")
 DEPENDENCIES = "scripts/requirements/run.txt"
-# Paths excluded from the digest. `released.py` is among them because `scripts/release` rewrites it.
-IGNORED = ("api/web/", "client/cli/", "statemachine/released.py")
+PAGE = ("api/web", "api/web_bundle.py", "api/static_site.py")
+SERVER = ("api", "deskraft", "node", "statemachine", DEPENDENCIES)
+SERVER_AND_CLIENT = (*SERVER, "client")
+SIMULATED = ("node", "statemachine", "api/delivery/events", DEPENDENCIES)
+CONSENSUS = (  # This includes the journal and the snapshots.
+    "node/raft",
+    "node/storage",
+    "node/pipeline.py",
+    "node/snapshot_transfer.py",
+    "statemachine/snapshot/codec.py",
+    "statemachine/snapshot/frames.py",
+)
+_CLUSTER = (*CONSENSUS, "node/transport", "node/runtime", "node/member.py", "node/asyncio_driver.py")
+FAILOVER = (
+    *_CLUSTER,
+    "api/server",
+    "client/_transport.py",
+    "client/_hang_detection.py",
+    "client/_node_selection.py",
+)
+# The test of bytecodes per request guards the cost of the other rules and routes.
+BOOKING_PATH = (
+    *_CLUSTER,
+    "api/core",
+    "api/auth",
+    "api/booking/bookings",
+    "statemachine/booking/bookings",
+    "statemachine/store",
+    DEPENDENCIES,
+)
+OPERATIONS = (
+    "docs/operating/runbook",
+    "docs/operating/runbook.md",
+    "deploy",
+    "deskraft/offline",
+    "node/backup",
+    "api/cluster",
+    "client/cli/commands/cluster",
+)
+# These paths do not count as part of the folder above them. `scripts/release` rewrites `released.py`.
+SEPARATE = ("api/web", "client/cli", "deskraft/demo", "statemachine/released.py")
 
 
-def digest(root: Path = ROOT) -> str:
-    """Hash the tested files of the working tree, committed or not."""
-    paths = [root / DEPENDENCIES]
-    for package in PACKAGES:
-        paths += [Path(folder, name) for folder, _, names in os.walk(root / package) for name in names]
+def digest(paths: Iterable[str], root: Path = ROOT) -> str:
+    """Hash these files and folders of the working tree, committed or not. Raise FileNotFoundError if one is missing."""
     result = blake2b(digest_size=8)
-    for name in sorted(filter(_is_tested, (path.relative_to(root).as_posix() for path in paths))):
+    for name in sorted({name for path in paths for name in _files(path, root)}):
         result.update(f"{name}\0".encode() + blake2b((root / name).read_bytes()).digest())
     return result.hexdigest()
 
 
-def _is_tested(name: str) -> bool:
-    parts = name.split("/")
-    return not (name.startswith(IGNORED) or "__pycache__" in parts or parts[-1].startswith("."))
+def _files(path: str, root: Path) -> Iterator[str]:
+    if not (root / path).is_dir():
+        yield path
+        return
+    for entry in os.scandir(root / path):
+        child = f"{path}/{entry.name}"
+        if not (child in SEPARATE or entry.is_symlink() or entry.name.startswith((".", "__pycache__"))):
+            yield from _files(child, root)

@@ -8,6 +8,7 @@ here, derandomised Hypothesis (`conftest.py`), and a fixed corpus of simulator s
 from __future__ import annotations
 
 import os
+import zlib
 
 FIXED_SEED = 1
 VARIABLE = "DESKRAFT_TEST_SEED"
@@ -18,3 +19,8 @@ def seed_of_run() -> int:
     seed = int(os.environ.get(VARIABLE, FIXED_SEED))
     print(f"{VARIABLE}={seed}")
     return seed
+
+
+def seed_of_release(version: str) -> int:
+    """Return the seed of a release, which its development versions share. Nobody chooses it, and a repeated run uses it again."""
+    return zlib.crc32(version.partition(".dev")[0].encode()) % (1 << 30)

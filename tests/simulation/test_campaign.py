@@ -273,7 +273,7 @@ def test_interrupted_campaign_is_saved_and_resumed(
             raise KeyboardInterrupt
 
     pool = SimpleNamespace(imap_unordered=two_results)
-    monkeypatch.setattr(campaign.product, "digest", lambda: "abc")  # the real digest takes seconds
+    monkeypatch.setattr(campaign.product, "digest", lambda _: "abc")
     monkeypatch.setattr(campaign, "_workers", lambda _number: nullcontext(pool))
     path = tmp_path / "record.json"
     assert main(["--record", str(path), "--seeds", "500"]) == 130

@@ -43,6 +43,7 @@ from scripts.tools.benchmarks.people import SetupFailedError
 from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms, python_work_ms
 from scripts.tools.benchmarks.worst import run as worst
 from scripts.tools.benchmarks.worst.meters import Work
+from scripts.tools.measuring import measuring
 
 GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str, float]]]] = {
     "office": plain.run,
@@ -172,7 +173,8 @@ def main() -> int:
 
 if __name__ == "__main__":
     try:
-        sys.exit(main())
+        with measuring():
+            sys.exit(main())
     except KeyboardInterrupt:
         print("bench: interrupted", file=sys.stderr)
         sys.exit(130)

@@ -3,7 +3,7 @@
 `docs/results/requirements-3.json` and `requirements-5.json` hold the last `./scripts/chaos --requirements --record`.
 `docs/results/storms.jsonl` holds the newest run of random faults for each number of nodes
 (`./scripts/chaos --record`). `docs/results/targets-3.json` and `docs/results/targets-5.json` hold the failover times from
-`./scripts/chaos --targets --record`. `docs/results/simulation-campaign.json` holds the results of the simulated seeds.
+`./scripts/chaos --targets --record`. `docs/results/simulation-*.json` hold the results of the simulated seeds.
 
 `./scripts/chaos --draw` regenerates the marked blocks of the document, and `tests/docs` fails if they are out of date.
 """
@@ -12,18 +12,18 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 from scripts.tools.chaos import targets
+from scripts.tools.release.evidence import published
 from scripts.tools.simulator import record as records
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 RESULTS = DOCS / "results"
 STORMS = RESULTS / "storms.jsonl"
-SIMULATION = RESULTS / "simulation-campaign.json"
 RELIABILITY = DOCS / "operating" / "reliability.md"
 PAGES = (RELIABILITY, DOCS.parent / "README.md")
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n)(.*?)(<!-- end -->)", re.DOTALL)
@@ -107,7 +107,10 @@ def draw(document: str) -> str:
         "requirements": lambda: requirements_table(requirement_runs()),
         "targets": _targets,
         "chaos": lambda: chaos_table(storms()),
-        "simulated": lambda: simulation_summary(records.load(SIMULATION)),
+        "simulated": lambda: simulation_summary(
+            map(records.load, (records.PUBLISHED, records.PUBLISHED_LONG))
+        ),
+        "attempts": published.describe_attempts,
     }
     return _BLOCK.sub(lambda found: f"{found[1]}{blocks[found[2]]()}\n{found[4]}", document)
 
@@ -136,8 +139,9 @@ def _targets() -> str:
     if not results:
         return "Not measured yet."
     where = "; ".join(dict.fromkeys(result["machine"] for result in results))
+    heads = [f"{result['members']} nodes, version {result['release']}" for result in results]
     lines = [
-        f"| Event | Time | {' | '.join(str(result['members']) + ' nodes' for result in results)} |",
+        f"| Event | Time | {' | '.join(heads)} |",
         "|---|---|" + "---|" * len(results),
     ]
     for name, (event, what) in SHOWN.items():
@@ -195,10 +199,10 @@ def _chaos_column(run: Run) -> dict[str, str]:
     }
 
 
-def simulation_summary(record: records.Record) -> str:
-    """Render the simulation campaign as a table."""
+def simulation_summary(campaigns: Iterable[records.Record]) -> str:
+    """Render the simulation campaigns as a table. A campaign that is also the long one has one row."""
     head = "| Version | Simulated hours | Seeds | Faults | Failpoints triggered | Operations and reads checked | Violations |"
-    return "\n".join([head, "|---" * 7 + "|", _campaign_row(record)])
+    return "\n".join([head, "|---" * 7 + "|", *dict.fromkeys(map(_campaign_row, campaigns))])
 
 
 def _campaign_row(record: records.Record) -> str:

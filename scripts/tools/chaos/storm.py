@@ -54,6 +54,7 @@ from scripts.tools.chaos.rooms import meeting
 from scripts.tools.chaos.timeline import Sight, Timeline, freeze_history, in_background, poll_roles
 from scripts.tools.chaos.verdict import Verdict
 from scripts.tools.cluster.cluster import ProcessCluster, running_cluster
+from scripts.tools.measuring import measuring
 from scripts.tools.ports import free_ports
 
 NETWORKS = ("proxies", "namespaces")
@@ -507,4 +508,5 @@ def _recheck(path: Path) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with measuring():
+        sys.exit(main())

@@ -41,6 +41,7 @@ from scripts.tools.chaos.probes import (
     bench,
     crowd,
 )
+from scripts.tools.simulator.record import release_name
 
 AFTER_SECONDS = 0.5  # Keep measuring for this long after a restart or leadership transfer has finished.
 CONNECTIONS = 60
@@ -304,6 +305,7 @@ def main(argv: Sequence[str]) -> int:
         rows[name] = asyncio.run(measure(case, given.nodes, given.rounds or case.rounds, given.seed))
     result = {
         "members": given.nodes,
+        "release": release_name(),
         "date": datetime.now(UTC).date().isoformat(),
         "machine": machine(),
         "load_average": load_average,

@@ -30,6 +30,7 @@ from playwright.async_api import async_playwright
 from deskraft.demo import SAMPLE
 from deskraft.demo.world import furnish
 from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, running_cluster
+from scripts.tools.measuring import measuring
 
 ROOT = Path(__file__).resolve().parents[3]
 FOLDER = ROOT / "build" / "lighthouse"
@@ -196,4 +197,5 @@ async def _slowly(url: str, runs: int) -> tuple[int, int]:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with measuring():
+        sys.exit(main())

@@ -14,6 +14,7 @@ from contextlib import closing
 from pathlib import Path
 
 from deskraft.client.errors import DeskraftError
+from scripts.tools.measuring import measuring
 from scripts.tools.operator_drill import containers, page_checks, whole_life
 from scripts.tools.operator_drill.hosts import BUILD, LOG, DrillError, Hosts, make_server, run
 from scripts.tools.operator_drill.page_checks import RELEASE, SITUATIONS
@@ -133,4 +134,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with measuring():
+        sys.exit(main())

@@ -18,7 +18,6 @@ from pathlib import Path
 from deskraft.node.asyncio_driver import PROGRAM
 from deskraft.statemachine import released
 from deskraft.statemachine.versions import MIN_VERSION, VERSION
-from scripts.tools import product
 from scripts.tools.cluster.cluster import ROOT
 from scripts.tools.release import (
     artifacts,
@@ -104,7 +103,7 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         description="Release the working tree: freeze the rules version, build the wheel, and record the fixtures in tests/fixtures that later "
         "releases are tested against. Nothing is committed, tagged or published; the remaining steps are printed. "
         "It may be repeated until the tag is set. "
-        "It refuses until --evidence has passed on the same code.",
+        "It refuses while a step of --evidence is open.",
     )
     parser.add_argument(
         "version", nargs="?", default="",
@@ -112,12 +111,16 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     )  # fmt: skip
     parser.add_argument(
         "--evidence", action="store_true",
-        help="only run the release's chaos, simulation, drills and benchmarks, on an idle machine; "
+        help="only run the checks that every release needs, and the measurements whose code has changed, on an idle machine; "
         "repeat it to continue after a failed step",
     )  # fmt: skip
     parser.add_argument(
         "--long", action="store_true",
-        help="with --evidence: the longer chaos and simulation that a change to the Raft protocol or the journal's format needs",
+        help="with --evidence: an hour of faults, and the long simulation even if consensus is unchanged",
+    )  # fmt: skip
+    parser.add_argument(
+        "--unaffected", type=lambda text: text.split(","), default=[], metavar="STEPS",
+        help="with --evidence: keep the results of these steps, separated by commas, because the edits since cannot affect them",
     )  # fmt: skip
     parser.add_argument(
         "--artifacts", type=Path, metavar="DIR",
@@ -136,8 +139,8 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
         parser.error("--artifacts takes no version: make the release first")
     if given.version and not VERSION_TEXT.fullmatch(given.version):
         parser.error(f"{given.version} is no version such as 1.2.3")
-    if given.long and not given.evidence:
-        parser.error("--long goes with --evidence")
+    if (given.long or given.unaffected) and not given.evidence:
+        parser.error("--long and --unaffected go with --evidence")
     if given.evidence and sys.platform != "linux":
         parser.error("--evidence needs Linux")
     return given
@@ -153,8 +156,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     version = given.version
     upcoming = version or re.sub(DEVELOPMENT, "", read_versions()["pyproject.toml"])
     if given.evidence:
-        return make_evidence(upcoming, is_long=given.long)
-    if open_steps := evidence.load(upcoming).open_steps(product.digest()):
+        return _evidence(upcoming, given.unaffected, is_long=given.long)
+    if open_steps := evidence.load(upcoming).open_steps():
         listed = ", ".join(step.name for step in open_steps)
         return _refuse(f"this code has not passed {listed}: run ./scripts/release {upcoming} --evidence")
     if version:
@@ -212,6 +215,16 @@ def main(argv: Sequence[str] | None = None) -> int:
         f"  ./scripts/release --artifacts build/{version}"
     )
     return 0
+
+
+def _evidence(version: str, unaffected: Sequence[str], *, is_long: bool) -> int:
+    attempts = evidence.load(version)
+    attempts.is_long |= is_long
+    try:
+        attempts.declare_unaffected(unaffected)
+    except ValueError as error:
+        return _refuse(str(error))
+    return make_evidence(attempts)
 
 
 def _pin_rules(version: str) -> bool:

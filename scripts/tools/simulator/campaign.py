@@ -12,6 +12,7 @@ import gc
 import multiprocessing
 import os
 import secrets
+import shutil
 import signal
 import sys
 import time
@@ -22,6 +23,9 @@ from multiprocessing.pool import Pool
 from pathlib import Path
 
 from scripts.tools import product
+from scripts.tools.measuring import locked
+from scripts.tools.seeds import seed_of_release
+from scripts.tools.simulator import long_campaign
 from scripts.tools.simulator import record as records
 from scripts.tools.simulator.minimise import Minimiser
 from scripts.tools.simulator.nemesis.plan import make_plan
@@ -73,7 +77,7 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         "--record",
         type=Path,
         metavar="FILE",
-        help="record the results in this JSON file; a change to the product starts a new campaign in it",
+        help="record the results in this JSON file; a change to the simulated code starts a new campaign in it",
     )
     parser.add_argument(
         "--report",
@@ -98,9 +102,18 @@ def _arguments(argv: list[str] | None) -> argparse.Namespace:
         action="store_true",
         help="with one seed: describe and draw the run, even if it passes",
     )
+    parser.add_argument(
+        "--long",
+        action="store_true",
+        help=f"run or resume the next release's long campaign: at least {long_campaign.MIN_SEEDS} seeds and every failpoint, "
+        "at idle priority, with pauses for measurements",
+    )
     # The nightly run asks for more seeds than it has time for, so their number says nothing about its end.
     parser.add_argument("--until-interrupted", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args(argv)
+    for name in ("seeds", "first", "nodes", "minutes", "themes", "record"):
+        if arguments.long and getattr(arguments, name) != parser.get_default(name):
+            parser.error(f"--long sets --{name} itself")
     if arguments.seeds < 1 or arguments.jobs < 1:
         parser.error("--seeds and --jobs take a number from 1")
     if arguments.minutes < 0.5:
@@ -153,8 +166,11 @@ def _ignore_interrupts() -> None:
 
 @contextmanager
 def _workers(number: int) -> Iterator[Pool]:
-    """Yield a pool of freshly spawned worker processes, and terminate it on exit."""
-    with multiprocessing.get_context("spawn").Pool(number, _ignore_interrupts, (), SEEDS_PER_WORKER) as pool:
+    """Yield a pool of worker processes, and terminate it on exit."""
+    # The server imports the code once, so a worker that starts later does not pick up edits to the working tree.
+    context = multiprocessing.get_context("forkserver")
+    context.set_forkserver_preload([run_job.__module__])
+    with context.Pool(number, _ignore_interrupts, (), SEEDS_PER_WORKER) as pool:
         yield pool
 
 
@@ -288,13 +304,52 @@ def _trace(job: Job, directory: Path, log_progress: Callable[[str], None]) -> No
 def main(argv: list[str] | None = None) -> int:
     """Run the campaign. Return 0 if all seeds pass, 1 on an open violation, 2 for an unreadable record file, and 130 if interrupted."""
     arguments = _arguments(argv)
+    if arguments.long:
+        _log_progress(
+            "The long campaign waits while a measurement runs, or another long campaign of this checkout"
+        )
+        with locked(long_campaign.LOCK):
+            return _run_long(arguments)
     try:
         record = records.load(arguments.record)
         if arguments.record is not None:
-            record = records.resumed(record, product.digest())
+            record = records.resumed(record, product.digest(product.SIMULATED))
     except (OSError, ValueError) as error:
         print(f"simulate: {error}", file=sys.stderr)
         return 2
+    return _run(arguments, record, run_job)
+
+
+def _run_long(arguments: argparse.Namespace) -> int:
+    long_campaign.lower_priority()
+    arguments.record = records.PUBLISHED_LONG
+    arguments.first = seed_of_release(records.release_name())
+    record = long_campaign.resumed(records.load(arguments.record), arguments.first)
+    # A resumed campaign must also run its failed seeds beyond the minimum.
+    least = max(
+        [long_campaign.MIN_SEEDS, *(failure.seed - arguments.first + 1 for failure in record.violations)]
+    )
+    for seeds in range(least, long_campaign.MAX_SEEDS + 1, long_campaign.MORE_SEEDS):
+        arguments.seeds = seeds
+        if status := _run(arguments, record, long_campaign.run_between_measurements):
+            return status
+        if not record.failpoints_never_struck:
+            if record.product:  # All seeds ran on the same code, so they include the release's own campaign.
+                shutil.copyfile(arguments.record, records.PUBLISHED)
+            _log_progress(f"OK: {_totals(record)}")
+            return 0
+    _log_progress(f"FAILED: {record.count} seeds never triggered {', '.join(record.failpoints_never_struck)}")
+    return 1
+
+
+def _totals(record: records.Record) -> str:
+    return (
+        f"{record.count} seeds, {record.simulated_hours:.2f} simulated hours, "
+        f"{sum(record.faults.values())} faults, {len(record.violations)} violations, {records.failpoints_struck(record)}"
+    )
+
+
+def _run(arguments: argparse.Namespace, record: records.Record, run_seed: Callable[[Job], Result]) -> int:
     jobs = _jobs(arguments, record)
     campaign = Campaign(arguments, record)
     if jobs:
@@ -308,7 +363,7 @@ def main(argv: list[str] | None = None) -> int:
         with _workers(
             arguments.jobs if arguments.minimise else min(arguments.jobs, max(1, len(jobs)))
         ) as pool:
-            for result in pool.imap_unordered(run_job, jobs):
+            for result in pool.imap_unordered(run_seed, jobs):
                 campaign.take(result, len(jobs))
             campaign.report(pool)
     except KeyboardInterrupt:
@@ -320,10 +375,7 @@ def main(argv: list[str] | None = None) -> int:
         )
         return INTERRUPTED
     if arguments.record is not None:
-        _log_progress(
-            f"{arguments.record}: {record.count} seeds, {record.simulated_hours:.2f} simulated hours, "
-            f"{sum(record.faults.values())} faults, {len(record.violations)} violations, {records.failpoints_struck(record)}"
-        )
+        _log_progress(f"{arguments.record}: {_totals(record)}")
         if record.failpoints_never_struck:
             _log_progress(f"failpoints never struck: {', '.join(record.failpoints_never_struck)}")
     failure = campaign.failure()

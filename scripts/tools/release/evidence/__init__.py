@@ -1,1 +1,1 @@
-"""The runs that a release must pass: `steps` declares them, `run` makes them, and `record` stores their results."""
+"""The runs that a release must pass: `steps` declares them, `run` makes them, and `record` says which are still open."""

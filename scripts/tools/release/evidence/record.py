@@ -1,16 +1,18 @@
-"""`docs/results/evidence.json`: every attempt at a step of the newest release's evidence, the failed ones too."""
+"""The attempts at a release's evidence, which stay in `build/evidence`, and the steps that are still open."""
 
 from __future__ import annotations
 
-from pathlib import Path
+from collections.abc import Collection
 from typing import Literal
 
 import msgspec
 
-from scripts.tools.chaos.recorded import RESULTS
+from scripts.tools import product
+from scripts.tools.release.evidence import published
+from scripts.tools.release.evidence.published import Measured
 from scripts.tools.release.evidence.steps import Step, steps_of
 
-FILE = RESULTS / "evidence.json"
+FILE = product.ROOT / "build" / "evidence" / "attempts.json"
 Result = Literal["passed", "missed", "failed"]
 
 
@@ -19,7 +21,7 @@ class Attempt(msgspec.Struct):
 
     step: str
     command: str
-    product: str  # The `product.digest` of the code that ran.
+    code: str  # The `product.digest` of the step's inputs.
     minutes: float
     result: Result
     verdict: str
@@ -32,22 +34,52 @@ class Evidence(msgspec.Struct):
     is_long: bool = False
     attempts: list[Attempt] = []
 
-    def open_steps(self, product: str) -> list[Step]:
-        """Return the steps that have not run on this code with their present command, or that failed."""
-        results = {attempt.command: attempt.result for attempt in self.attempts if attempt.product == product}
-        steps = steps_of(self.version, is_long=self.is_long)
-        return [step for step in steps if results.get(step.command) not in ("passed", "missed")]
+    def open_steps(self) -> list[Step]:
+        """Return the steps that have no result for this release, or whose inputs have changed since their result."""
+        results = published.load()
+        return [
+            step
+            for step in steps_of(self.version, is_long=self.is_long)
+            if not self._has_result(step, results)
+            or product.digest(step.inputs)
+            not in (results[step.name].code, results[step.name].unaffected_code)
+        ]
+
+    def add(self, attempt: Attempt) -> None:
+        """Store an attempt and publish its origin. A failure withdraws the step's earlier result."""
+        setbacks = sum(old.step == attempt.step and old.result != "passed" for old in self.attempts)
+        self.attempts.append(attempt)
+        FILE.write_bytes(msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n")
+        results = published.load()
+        if attempt.result == "failed":
+            results.pop(attempt.step, None)
+        else:
+            results[attempt.step] = Measured(self.version, attempt.command, attempt.code, setbacks + 1)
+        published.save(results)
+
+    def declare_unaffected(self, names: Collection[str]) -> None:
+        """Let these steps' results stand for today's code. Raise ValueError for a step that is unknown or has no result."""
+        steps = {step.name: step for step in steps_of(self.version, is_long=self.is_long)}
+        results = published.load()
+        for name in names:
+            if name not in steps:
+                raise ValueError(f"--unaffected takes {', '.join(steps)}, and not {name}")
+            if not self._has_result(steps[name], results):
+                raise ValueError(f"{name} has no result that could stand for {self.version}, so it must run")
+            results[name].unaffected_code = product.digest(steps[name].inputs)
+        published.save(results)
+
+    def _has_result(self, step: Step, results: dict[str, Measured]) -> bool:
+        result = results.get(step.name)
+        if result is None or result.command != step.command:
+            return False
+        return result.release == self.version or not step.is_for_every_release
 
 
-def load(version: str, path: Path = FILE) -> Evidence:
-    """Return the stored evidence of this version. Another version's does not count."""
-    if path.exists():
-        stored = msgspec.json.decode(path.read_bytes(), type=Evidence)
+def load(version: str) -> Evidence:
+    """Return the stored attempts for this version. Another version's do not count."""
+    if FILE.exists():
+        stored = msgspec.json.decode(FILE.read_bytes(), type=Evidence)
         if stored.version == version:
             return stored
     return Evidence(version)
-
-
-def save(evidence: Evidence, path: Path = FILE) -> None:
-    """Replace the stored evidence."""
-    path.write_bytes(msgspec.json.format(msgspec.json.encode(evidence), indent=1) + b"\n")

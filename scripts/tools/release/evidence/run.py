@@ -1,4 +1,4 @@
-"""Runs the open steps of a release's evidence, one after another, on an idle machine."""
+"""Runs the open steps of a release's evidence, one after another. A timed step needs an idle machine."""
 
 from __future__ import annotations
 
@@ -7,15 +7,16 @@ import re
 import shlex
 import subprocess
 import time
+from contextlib import nullcontext
 from pathlib import Path
 
 from scripts.tools import product
 from scripts.tools.chaos import recorded
+from scripts.tools.measuring import measuring
 from scripts.tools.release.evidence import record
 from scripts.tools.release.evidence.record import Attempt, Evidence, Result
 from scripts.tools.release.evidence.steps import Step
 
-LOGS = product.ROOT / "build" / "evidence"
 CPU_TIMES = Path("/proc/stat")
 MAX_BUSY_CORES = 0.25
 SAMPLE_SECONDS = 2.0
@@ -23,26 +24,30 @@ IDLE_SAMPLES = 30  # The previous step's processes and disk writes get a minute 
 RESUME = "The same command continues from here."
 
 
-def make(version: str, *, is_long: bool, path: Path = record.FILE, logs: Path = LOGS) -> int:
+def make(evidence: Evidence) -> int:
     """Run the open steps until one fails. Return 0 if the evidence is whole, and 1 otherwise."""
-    evidence = record.load(version, path)
-    evidence.is_long |= is_long
-    digest = product.digest()
-    steps = evidence.open_steps(digest)
+    steps = evidence.open_steps()
+    print(f"Open steps: {', '.join(step.name for step in steps) or 'none'}")
+    logs = record.FILE.parent
     logs.mkdir(parents=True, exist_ok=True)
     for number, step in enumerate(steps, 1):
         print(f"\n=== {number} of {len(steps)}, {step.name}: {step.command}", flush=True)
-        if not any(busy_cores() <= MAX_BUSY_CORES for _ in range(IDLE_SAMPLES)):
-            print(f"STOPPED: other programs use the processor. End them, whatever their priority. {RESUME}")
-            return 1
         log = logs / f"{step.name}.log"
-        attempt = _attempt(step, digest, log)
-        evidence.attempts.append(attempt)
-        record.save(evidence, path)
+        with measuring() if step.is_timed else nullcontext():
+            if step.is_timed and not any(busy_cores() <= MAX_BUSY_CORES for _ in range(IDLE_SAMPLES)):
+                print(
+                    f"STOPPED: other programs use the processor. End them, whatever their priority. {RESUME}"
+                )
+                return 1
+            attempt = _attempt(step, log)
+        evidence.add(attempt)
         recorded.redraw()
         if attempt.result == "failed":
             print(f"FAILED {step.name}: {attempt.verdict}\nFix the cause; see {log}. {RESUME}")
             return 1
+    if reopened := evidence.open_steps():
+        print(f"STOPPED: an edit has reopened {', '.join(step.name for step in reopened)}. {RESUME}")
+        return 1
     _print_summary(evidence)
     return 0
 
@@ -59,16 +64,17 @@ def _busy_ticks() -> int:
     return int(user) + int(nice) + int(system)
 
 
-def _attempt(step: Step, digest: str, log: Path) -> Attempt:
+def _attempt(step: Step, log: Path) -> Attempt:
+    digest = product.digest(step.inputs)
     began = time.monotonic()
     status, last_line = _execute(step.command, log)
     result, verdict = _judge(step, status, last_line)
-    if product.digest() != digest:
+    if product.digest(step.inputs) != digest:
         result = "failed"
         verdict = "the code was edited during the run"
     minutes = round((time.monotonic() - began) / 60, 1)
     return Attempt(
-        step=step.name, command=step.command, product=digest, minutes=minutes, result=result, verdict=verdict
+        step=step.name, command=step.command, code=digest, minutes=minutes, result=result, verdict=verdict
     )
 
 
