@@ -347,6 +347,14 @@ class Bookings(BaseClient):
         """Check in to a booking. The call is idempotent, and is allowed even if the space does not require check-in."""
         return await self._write(f"{_booking_path(booking_id)}/checkin", {}, Booking, key=key, signed=True)
 
+    async def mark_no_show(self, booking_id: str, *, key: str | None = None) -> Booking:
+        """Release a booking as a no-show, which keeps its charge; for staff. Raises Refused: "too-early-for-no-show"."""
+        return await self._write(f"{_booking_path(booking_id)}/no-show", {}, Booking, key=key, signed=True)
+
+    async def free_seat(self, booking_id: str, *, key: str | None = None) -> Booking:
+        """Cancel a running booking and charge the slots that have begun; for staff. Raises Refused: "booking-not-begun"."""
+        return await self._write(f"{_booking_path(booking_id)}/free", {}, Booking, key=key, signed=True)
+
     async def set_grace(self, space_id: str, minutes: int, *, key: str | None = None) -> CheckInRule:
         """Set a space's check-in grace period, where 0 means that no check-in is required; for administrators."""
         path = f"/api/v1/admin/spaces/{quote(space_id, safe='')}/checkin"

@@ -72,6 +72,8 @@ Code = Literal[
     # The booking does not await approval: its request was decided, cancelled or has expired.
     "not-requested",
     "too-early-to-check-in",
+    "too-early-for-no-show",
+    "already-checked-in",
     "waiting-not-found",  # The waitlist entry does not exist or belongs to another user.
     "too-many-waiting",  # The user has the maximum number of waitlist entries.
     "waitlist-full",

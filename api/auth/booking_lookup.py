@@ -17,7 +17,7 @@ from deskraft.statemachine.booking.baskets.model import BasketResult
 from deskraft.statemachine.booking.bookings.model import Booking, CancelBooking
 from deskraft.statemachine.booking.bookings.store import with_details
 from deskraft.statemachine.booking.checkin.model import CheckIn
-from deskraft.statemachine.booking.front_desk.model import WriteNote
+from deskraft.statemachine.booking.front_desk.model import FreeSeat, MarkNoShow, WriteNote
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.rooms.model import SetAttendees
 from deskraft.statemachine.booking.series.model import CancelSeries, ChangeSeries, Series
@@ -103,7 +103,15 @@ async def _resolved(replica: Replica, user: User, command: Command | None, outco
         await visible_booking(replica, user, command.booking_id)
         return replace(outcome, code="booking-completed")
     if not isinstance(
-        command, CancelBooking | CheckIn | WriteNote | AnswerRequest | MoveBooking | EndBooking
+        command,
+        CancelBooking
+        | CheckIn
+        | WriteNote
+        | AnswerRequest
+        | MoveBooking
+        | EndBooking
+        | MarkNoShow
+        | FreeSeat,
     ):
         # This is a retried move of a booking, for which no command could be built.
         raise ApiError("booking-not-found")

@@ -1,4 +1,4 @@
-"""Endpoints for checking in and for a space's check-in rule."""
+"""Endpoints for checking in, for staff's reports that a person is absent or has left, and for a space's check-in rule."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from deskraft.api.core.routing.routes import Routes
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.serializers import etag
 from deskraft.statemachine.booking.checkin.model import CheckIn, CheckInRule, SetCheckIn
+from deskraft.statemachine.booking.front_desk.model import FreeSeat, MarkNoShow
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from deskraft.wire.bookings import BookingView, CheckInView
 
@@ -32,6 +33,14 @@ class GraceBody(Body, frozen=True):
         ),
     ]
 
+
+_NOT_RUNNING = (
+    "booking-not-found",
+    "booking-cancelled",
+    "booking-requested",
+    "booking-completed",
+    "booking-not-begun",
+)
 
 ROUTES = Routes()
 
@@ -53,6 +62,36 @@ ROUTES = Routes()
 async def check_in(context: RequestContext, body: EmptyBody) -> web.Response:
     booking_id = path_id(context, "booking_id", "booking-not-found")
     return booking_response(context, await submit(context, CheckIn(booking_id), body))
+
+
+@ROUTES.post(
+    "/api/v1/bookings/{booking_id}/no-show",
+    "Mark a booking as a no-show, for staff",
+    {200: BookingView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", *_NOT_RUNNING, "already-checked-in", "too-early-for-no-show"),
+)
+async def mark_no_show(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Does what the check-in timer does: the booking is released and keeps its charge. A booking that a closure or an unusable
+    seat has disrupted is cancelled and refunded instead. Possible after the grace period, or after 15 minutes if there is none.
+    """
+    booking_id = path_id(context, "booking_id", "booking-not-found")
+    return booking_response(context, await submit(context, MarkNoShow(booking_id), body))
+
+
+@ROUTES.post(
+    "/api/v1/bookings/{booking_id}/free",
+    "Free the seat of a person who has left, for staff",
+    {200: BookingView},
+    body=EmptyBody,
+    body_optional=True,
+    problems=("forbidden", *_NOT_RUNNING),
+)
+async def free_seat(context: RequestContext, body: EmptyBody) -> web.Response:
+    """Cancels a running booking at once, and charges the slots that have begun."""
+    booking_id = path_id(context, "booking_id", "booking-not-found")
+    return booking_response(context, await submit(context, FreeSeat(booking_id), body))
 
 
 @ROUTES.post(

@@ -19,6 +19,7 @@ from deskraft.statemachine.booking.bookings.cancellation import booking_for
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
 from deskraft.statemachine.booking.series.plans import dates_of
 from deskraft.statemachine.booking.undo.model import RestoreBooking
+from deskraft.statemachine.booking.undo.rules import is_restorable
 from deskraft.statemachine.spaces.spaces.model import Space
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import BookingView
@@ -42,7 +43,7 @@ ROUTES = Routes()
 async def restore(context: RequestContext, body: EmptyBody) -> web.Response:
     """The booking returns with its id, texts and attendees. For five minutes it also returns with its status and payment, unless
     something that has changed since prevents that. Otherwise it is approved and charged as a new booking would be. Restoring a
-    live booking returns it unchanged.
+    live booking returns it unchanged. Only staff can restore a no-show.
     """
     user_id = context.identity().user_id
 
@@ -50,7 +51,7 @@ async def restore(context: RequestContext, body: EmptyBody) -> web.Response:
         if user_id not in state.accounts.users or booking_for(state, user_id, booking.id) is None:
             return None
         slots, rest = divmod(booking.end_cell - booking.start_cell, space.slot_cells)
-        if booking.status == "cancelled":
+        if is_restorable(state, user_id, booking):
             if rest and booking.id not in state.undo.records:
                 raise ApiError("off-grid", "The space has changed its slots since. Book again.")
             if _is_day_taken(state, booking, context.services.replica.now_ms()):

@@ -150,6 +150,14 @@ class CostView(Struct, frozen=True, omit_defaults=True):
     ] = 0
 
 
+class ChargesView(Struct, frozen=True):
+    """What stays charged for a booking after each action of the front desk. An action that is not possible now is null."""
+
+    cancel: Amount
+    no_show: Amount | None
+    free: Amount | None
+
+
 class RefundView(Struct, frozen=True, omit_defaults=True):
     """The passes that a booking has spent, and the refund if it were cancelled or ended now.
 
@@ -172,3 +180,4 @@ class RefundView(Struct, frozen=True, omit_defaults=True):
         Amount,
         Meta(description="What cancelling, or else ending, does not refund because its passes have expired."),
     ] = 0
+    charges: Annotated[ChargesView | None, Meta(description="Only for staff.")] = None

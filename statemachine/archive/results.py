@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, CancelBooking
+from deskraft.statemachine.booking.front_desk.model import FreeSeat, MarkNoShow
 from deskraft.statemachine.outcomes import Code
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.record import CELL_MS
@@ -21,6 +22,11 @@ def archived_result(command: Command, booking: Booking, now_ms: int, *, is_staff
         return (
             "ok" if booking.status == ("confirmed" if command.approved else "declined") else "not-requested"
         )
+    if isinstance(command, MarkNoShow | FreeSeat):
+        if not is_staff:
+            return "forbidden"
+        if booking.status == ("released" if isinstance(command, MarkNoShow) else "cancelled"):
+            return "ok"
     if isinstance(command, CancelBooking):
         if booking.status == "cancelled":
             return "ok"

@@ -33,10 +33,14 @@ def is_overdue(tables: Tables, booking: Booking) -> bool:
 
 def restart_grace(tables: Tables, booking_id: str) -> bool:
     """Restart a check-in grace period if its timer fired late. Return whether it was restarted."""
-    pending, booking = tables.check_ins.expected[booking_id], tables.bookings.by_id[booking_id]
-    if pending.restarted or not _is_late(tables, booking, pending.due_ms):
-        return False
-    return grant_grace(tables, booking)
+    booking = tables.bookings.by_id[booking_id]
+    return awaits_restart(tables, booking) and grant_grace(tables, booking)
+
+
+def awaits_restart(tables: Tables, booking: Booking) -> bool:
+    """Return whether the check-in deadline of an expected booking has passed during an outage, for the first time."""
+    pending = tables.check_ins.expected[booking.id]
+    return not pending.restarted and _is_late(tables, booking, pending.due_ms)
 
 
 def grant_grace(tables: Tables, booking: Booking) -> bool:

@@ -42,6 +42,7 @@ async def test_day_view_lists_bookings_only_for_staff_of_space(node: Node) -> No
             "seat_unavailable": False,
             "assignment_id": None,
             "visitors": [],
+            "no_show_from": booking["starts_at"].replace(":00:00+", ":15:00.000+"),
         }
         for booking, who in ((early, user), (guest, None), (mine, user))
     ]

@@ -19,11 +19,11 @@ from tests.browser.support.desk import act, at_the_desk, row
 WORDS: dict[str, Any] = {
     "en": {
         "desk": "Front desk", "book": "New booking", "send": "Book", "late": "not checked in", "here": "checked in", "move": "Move",
-        "back": "Undo", "ended": "ended early",
+        "back": "Undo", "absent": "no-show",
     },
     "ru": {
         "desk": "Ресепшен", "book": "Новая бронь", "send": "Забронировать", "late": "без отметки", "here": "на месте", "move": "Перенести",
-        "back": "Вернуть", "ended": "завершена досрочно",
+        "back": "Вернуть", "absent": "неявка",
     },
 }  # fmt: skip
 
@@ -79,7 +79,7 @@ async def test_staff_checks_in_books_moves_cancels_and_prints(
     await expect(row(page, "carol")).to_contain_text("16:00")
 
     await act(page, "bob", "absent")
-    await expect(row(page, "bob")).to_contain_text(words["ended"])
+    await expect(row(page, "bob")).to_contain_text(words["absent"])
 
     await act(page, "Vera Orlova", "note")
     await page.locator("dialog [name=note]").fill("pays in cash")

@@ -10,6 +10,7 @@ from tests.browser.owners import MONDAY, booked, called, own_screen, set_clock
 from tests.browser.pages import assert_accessible
 from tests.browser.support.admin import show
 from tests.browser.support.admin_maintenance import page
+from tests.browser.support.desk import act, row
 from tests.browser.support.desk_plans import desk, places, submit
 from tests.browser.support.passes import require_passes
 
@@ -170,3 +171,25 @@ async def test_balance_follows_a_booking_and_months_end_lists_it(node, page, tmp
     assert openpyxl.load_workbook(tmp_path / "month.xlsx").active["D2"].value == 2
     await page.locator("[name=month]").select_option("2026-10")
     await expect(page.locator(".admin-month")).to_have_text("There are no bookings in this month.")
+
+
+async def test_front_desk_buttons_say_their_charge_before_they_act(node, open_page):
+    alice = await sell_hours(node)
+    grant = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 10}
+    await called(node, await node.admin(), "/api/v1/admin/passes", grant)
+    await booked(node, alice, "A1", MONDAY, 10, 4)
+    node.replica.set_clock(f"{MONDAY}T10:24:00+03:00")
+    page = await desk(node, open_page, language="en")
+    await page.locator(".desk-seats").get_by_role("button", name="alice").click()
+    await expect(page.get_by_role("button", name="Cancel No charge")).to_be_visible()
+    await page.get_by_role("button", name="No-show Charge: 4 h of desk time").click()
+    await page.get_by_role("button", name="List", exact=True).click()
+    await act(page, "alice", "restore")
+    await expect(row(page, "alice")).to_have_attribute("data-state", "late")
+    await act(page, "alice", "here")
+    await expect(row(page, "alice")).to_have_attribute("data-state", "here")
+    await act(page, "alice", "left")
+    await expect(page.locator("dialog")).to_contain_text("Charge: 1 h of desk time")
+    await page.locator("dialog .danger").click()
+    await expect(row(page, "alice")).to_have_attribute("data-state", "cancelled")
+    assert await balance_of(node, (await node.tokens("alice"))["access_token"]) == (10, 9, None)

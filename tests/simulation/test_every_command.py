@@ -34,6 +34,7 @@ def _run(seed: int) -> Alone:
         version_4=True,
         undo=True,
         desk_hours=True,
+        no_shows=True,
         restored_share=0.01,
     )
     Housekeeping(cast(World, alone)).start()

@@ -15,15 +15,18 @@ from deskraft.api.core.views.booking_terms import shown_passes
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import cutoff, lost_time
 from deskraft.statemachine.booking.bookings.cancellation import booking_for
-from deskraft.statemachine.booking.bookings.model import LIVE, Booking
+from deskraft.statemachine.booking.bookings.model import LIVE, Attendance, Booking, BookingStatus
+from deskraft.statemachine.booking.checkin.no_shows import excused_until
+from deskraft.statemachine.booking.front_desk.rules import check_no_show, check_running
 from deskraft.statemachine.booking.passes import bills
+from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import Unit, in_units
 from deskraft.statemachine.context import ApplyContext
 from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.state import State
-from deskraft.wire.passes import Amount, RefundView
+from deskraft.wire.passes import Amount, ChargesView, RefundView
 
 ROUTES = Routes()
 
@@ -48,7 +51,10 @@ async def preview_refund(context: RequestContext, _: None) -> web.Response:
         raise ApiError("booking-not-found")
     if state.version < gates.PASS_SETTLEMENT:
         raise ApiError("not-yet")
-    return json_response(_refund_view(state, reading, actor.id, booking), context.index)
+    view = _refund_view(state, reading, actor.id, booking)
+    if view.unit and acts_as_staff(state, actor, booking.space_id):
+        view = replace(view, charges=_charges_view(state, reading, actor.id, booking))
+    return json_response(view, context.index)
 
 
 def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Booking) -> RefundView:
@@ -82,3 +88,34 @@ def _refund_view(state: State, reading: ApplyContext, actor_id: str, booking: Bo
         )
     total = sum(paid.lot.amount for paid in passes)
     return RefundView(unit if passes else None, in_units(unit, total), if_cancelled, if_ended, expired)
+
+
+def _charges_view(state: State, reading: ApplyContext, actor_id: str, booking: Booking) -> ChargesView:
+    passes = shown_passes(state, booking)
+    unit = passes[0].key.unit
+    now_ms = reading.now_ms
+
+    def charge(status: BookingStatus, attendance: Attendance, *, revoked: bool = False) -> Amount:
+        ended = replace(booking, status=status, cancelled_at_ms=now_ms)
+        trial = Transaction(state, reading)
+        settle(
+            trial,
+            *bills.after_end(
+                state, reading, booking, ended, actor_id, revoked=revoked, attendance=attendance
+            ),
+        )
+        kept = (
+            paid
+            for paid in trial.payment(booking.id).paid
+            if paid.key.unit == unit and paid.account_number != PAID_ELSEWHERE
+        )
+        return in_units(unit, sum(paid.lot.amount for paid in kept))
+
+    if check_no_show(state, booking, now_ms):
+        no_show = None
+    elif excused_until(state, booking, now_ms) is None:
+        no_show = charge("released", "absent")
+    else:
+        no_show = charge("cancelled", "absent", revoked=True)
+    free = None if check_running(state, booking, now_ms) else charge("cancelled", "left")
+    return ChargesView(charge("cancelled", ""), no_show, free)

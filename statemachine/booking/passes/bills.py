@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import lost_time
 from deskraft.statemachine.booking.approval.held_places import approved_booking
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
 from deskraft.statemachine.booking.bookings.usage import used_cells
 from deskraft.statemachine.booking.lost_time import Ranges
 from deskraft.statemachine.booking.passes import deprecated, prices, principles
@@ -112,16 +112,31 @@ def after_decline(payment: Payment) -> Bill:
 
 
 def after_end(
-    tables: Tables, context: ApplyContext, before: Booking, ended: Booking, actor_id: str, *, revoked: bool
+    tables: Tables,
+    context: ApplyContext,
+    before: Booking,
+    ended: Booking,
+    actor_id: str,
+    *,
+    revoked: bool,
+    attendance: Attendance = "",
 ) -> Bill:
-    """Return the bill for a cancelled, released or declined booking. `revoked` means that a change of the space cancelled it."""
+    """Return the bill for a cancelled, released or declined booking. `revoked` means that a change of the space cancelled it.
+
+    Staff who report an `attendance` correct no mistake, so the booking is billed as if its owner or the check-in timer had ended it.
+    """
     payment = payment_of(tables, before)
     now_ms = context.now_ms
     place = approved_booking(tables, before) or before
     lost = lost_time.lost_ranges(tables, place, payment.affected_ms, revoked_ms=now_ms if revoked else 0)
-    by_staff = principles.is_by_staff(tables, actor_id, payment, before)
+    by_staff = not attendance and principles.is_by_staff(tables, actor_id, payment, before)
     cause = _cause_of_end(tables, before, ended, lost, now_ms, by_staff=by_staff)
-    charged_until = _charged_until(tables, before, ended, cause, now_ms, by_staff=by_staff and not revoked)
+    if cause == "unavailable" and (attendance == "absent" or before.id in tables.check_ins.expected):
+        charged_until = 0  # The owner has not come to a seat that was unusable.
+    else:
+        charged_until = _charged_until(
+            tables, before, ended, cause, now_ms, by_staff=by_staff and not revoked
+        )
     approved_dues = prices.approved_dues(tables, before)
     owed = principles.lost_time_costs_nothing(approved_dues or payment.dues, lost)
     used = within(intersection(owed, approved_dues), 0, charged_until)
@@ -150,8 +165,6 @@ def _charged_until(
     """Return the cell up to which an ended booking pays for its approved time, or 0 if all of that time is refunded."""
     approved = approved_booking(tables, before)
     if approved is None or cause == "promotion":
-        return 0
-    if cause == "unavailable" and before.id in tables.check_ins.expected:
         return 0
     if by_staff and principles.staff_can_refund_in_full(tables, before, now_ms):
         return 0

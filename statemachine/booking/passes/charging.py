@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from deskraft.statemachine import gates
 from deskraft.statemachine.booking import cutoff, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
-from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
+from deskraft.statemachine.booking.bookings.model import Attendance, Booking, BookSeat
 from deskraft.statemachine.booking.passes import bills, deprecated, prices
 from deskraft.statemachine.booking.passes.dues import Dues, amounts, union, within
 from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, AccountKey, Cause, Lot, Paid, Payment
@@ -231,13 +231,20 @@ def charge_approved(tables: Tables, context: ApplyContext, booking: Booking) -> 
 
 
 def charge_ended(
-    tables: Tables, context: ApplyContext, actor_id: str, before: Booking, ended: Booking, *, revoked: bool
+    tables: Tables,
+    context: ApplyContext,
+    actor_id: str,
+    before: Booking,
+    ended: Booking,
+    *,
+    revoked: bool,
+    attendance: Attendance,
 ) -> None:
     """Settle the passes for a cancelled, released or declined booking."""
     if tables.version < gates.PASS_SETTLEMENT:
         deprecated.charge_ended(tables, context, before, ended)
         return
-    bill = bills.after_end(tables, context, before, ended, actor_id, revoked=revoked)
+    bill = bills.after_end(tables, context, before, ended, actor_id, revoked=revoked, attendance=attendance)
     refunds = charge(tables, context, *bill)
     if (record := tables.undo.records.get(ended.id)) is not None:
         tables.undo.put(replace(record, refunds=refunds))

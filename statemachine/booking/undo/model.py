@@ -58,7 +58,7 @@ class RestoreBooking(Record, frozen=True, tag=611):
     """Make a cancelled booking live again, as its owner, the owner's deputy or staff. Restoring a live booking changes nothing.
 
     `want` repeats the booking's id, seat and time, rounded up to whole slots. `network` is the caller's, for the limits on emails
-    to guests.
+    to guests. Staff can also restore a no-show.
     """
 
     want: BookSeat

@@ -26,9 +26,13 @@ def cancel_undoably(
 ) -> Booking:
     """Cancel a live booking, so that for EXACT_UNDO_MS it can return as it was."""
     if tables.version >= gates.EXACT_UNDO:
-        # The record comes first, because the cancellation adds its refund and may promote the user's waitlist entries.
-        tables.undo.add(_record_of(tables, context, before))
+        record_for_undo(tables, context, before)
     return cancel_and_free(tables, context, before, by_user_id, reason)
+
+
+def record_for_undo(tables: Tables, context: ApplyContext, booking: Booking) -> None:
+    """Record a live booking. Call this before ending it, which adds the refund and may promote the user's waitlist entries."""
+    tables.undo.add(_record_of(tables, context, booking))
 
 
 def _record_of(tables: Tables, context: ApplyContext, booking: Booking) -> UndoRecord:

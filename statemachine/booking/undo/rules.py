@@ -116,7 +116,7 @@ def _check_cancellation(
     """Return the refusal code if the actor cannot undo what ended the booking, or None."""
     if booking.end_cell * CELL_MS <= context.now_ms:
         return "booking-completed"
-    if booking.status != "cancelled":
+    if not is_restorable(tables, actor_id, booking):
         return "not-restorable"
     end_cell = booking.end_cell
     if booking.id in tables.undo.records and want.grid.slot_cells > 0:
@@ -136,6 +136,13 @@ def _check_cancellation(
     if booking.user_id == GUEST:
         return None
     return on_behalf.check_on_behalf(tables, actor_id, booking.user_id, (booking.space_id,))
+
+
+def is_restorable(tables: Tables, actor_id: str, booking: Booking) -> bool:
+    """Return whether the booking's status allows an undo. Only staff restore a no-show."""
+    if booking.status == "released" and tables.version >= gates.NO_SHOW_RESTORED:
+        return policies.is_staff(tables, actor_id, booking.space_id)
+    return booking.status == "cancelled"
 
 
 def _may_undo(tables: Tables, actor_id: str, booking: Booking, by_user_id: str) -> bool:

@@ -187,7 +187,10 @@ def _load_assignment(tables: Tables, row: Assignment) -> None:
 )
 def _load_undo_record(tables: Tables, record: UndoRecord) -> None:
     booking = tables.bookings.by_id.get(record.booking_id)
-    require(booking is not None and booking.status == "cancelled", "undo record without a cancelled booking")
+    require(
+        booking is not None and booking.status in ("cancelled", "released"),
+        "undo record without a cancelled booking",
+    )
     require(record.booking_id not in tables.undo.records, "duplicate undo record")
     tables.undo.put(record)
 

@@ -19,6 +19,7 @@ from deskraft.statemachine.booking.series.model import (
     SeriesPlan,
 )
 from deskraft.statemachine.booking.undo.model import RestoreBooking
+from deskraft.statemachine.record import CELL_MS
 from deskraft.statemachine.spaces.imports.model import ImportPeople, NewPerson
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, OPEN_CELL
 from tests.statemachine.support.consent import log_in
@@ -40,6 +41,15 @@ def test_approved_booking_returns_approved(version, expected):
     send(office, CancelBooking("b1"))
     assert restore(office) == "ok"
     assert office.get().status == expected
+
+
+@before_and_after(gates.NO_SHOW_RESTORED, "not-restorable", "ok")
+def test_staff_restore_a_no_show(version, expected):
+    office = upgraded(Office(grace=15), version)
+    assert office.book("b1").ok
+    office.now_ms = FREE_CELL * CELL_MS + 15 * 60_000
+    assert restore(office) == "not-restorable"
+    assert restore(office, user="bob") == expected
 
 
 @before_and_after(gates.CANCELLED_DATES_FOLLOW, ("Budget", "guest"), ("Plans", "bob"))

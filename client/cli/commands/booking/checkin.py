@@ -1,4 +1,4 @@
-"""The `deskraft checkin` command, and `deskraft grace`, which sets the no-show grace period."""
+"""The commands about attendance: `deskraft checkin`, `no-show`, `free`, and `grace`, which sets the grace period."""
 
 from __future__ import annotations
 
@@ -27,6 +27,39 @@ def checkin(booking_id: str) -> None:
     """
     booking = context.run(lambda client: client.check_in(booking_id), explain=hints.advise)
     context.show(booking, f"Checked in: {booking.seat_label} in {booking.space_id}")
+
+
+@click.command(name="no-show")
+@click.argument("booking_id", metavar="BOOKING")
+@context.writing
+def no_show(booking_id: str) -> None:
+    """Release the seat of a person who has not come.
+
+    For staff. The booking keeps its charge. `deskraft undo` restores it.
+
+    \b
+    Example:
+      deskraft no-show 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    booking = context.run(lambda client: client.mark_no_show(booking_id), explain=hints.advise)
+    result = "No-show" if booking.status == "released" else "Cancelled, because the seat was not usable"
+    context.show(booking, f"{result}: {booking.seat_label} in {booking.space_id}")
+
+
+@click.command()
+@click.argument("booking_id", metavar="BOOKING")
+@context.writing
+def free(booking_id: str) -> None:
+    """Free the seat of a person who has left.
+
+    For staff. The slots that have begun are charged, and the rest is refunded.
+
+    \b
+    Example:
+      deskraft free 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
+    """
+    booking = context.run(lambda client: client.free_seat(booking_id), explain=hints.advise)
+    context.show(booking, f"Freed: {booking.seat_label} in {booking.space_id}")
 
 
 @click.command()

@@ -13,7 +13,7 @@ from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.baskets.model import BookTogether
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, CancelBooking
 from deskraft.statemachine.booking.checkin.model import CheckIn, SetCheckIn
-from deskraft.statemachine.booking.front_desk.model import BookFor, WriteNote
+from deskraft.statemachine.booking.front_desk.model import BookFor, FreeSeat, MarkNoShow, WriteNote
 from deskraft.statemachine.booking.moves.model import EndBooking, MoveBooking
 from deskraft.statemachine.booking.series.model import (
     AnswerSeries,
@@ -221,15 +221,29 @@ def _check_in(office: Office) -> Command:
     return CheckIn(office.add_booking(MEMBER, 0, office.now_ms // CELL_MS).id)
 
 
-@command(EndBooking, by=REGULAR)
-def _end(office: Office) -> Command:
-    start_cell = office.now_ms // CELL_MS
-    running = office.add_booking(REGULAR, 0, start_cell)
-    longer = replace(running, end_cell=cell(0))
+def _running(office: Office) -> str:
+    """Add a long booking that began half an hour ago, and return its id."""
+    running = office.add_booking(REGULAR, 0, office.now_ms // CELL_MS - HOUR // 2)
+    longer = replace(running, end_cell=cell(0), created_at_ms=running.start_cell * CELL_MS)
     vacate(office.state, (place_of(running),))
     assert occupy(office.state, (place_of(longer),))
     office.state.bookings.move(longer)
-    return EndBooking(running.id)
+    return running.id
+
+
+@command(EndBooking, by=REGULAR)
+def _end(office: Office) -> Command:
+    return EndBooking(_running(office))
+
+
+@command(MarkNoShow)
+def _mark_no_show(office: Office) -> Command:
+    return MarkNoShow(_running(office))
+
+
+@command(FreeSeat)
+def _free_seat(office: Office) -> Command:
+    return FreeSeat(_running(office))
 
 
 @command(WriteNote, by=MEMBER)

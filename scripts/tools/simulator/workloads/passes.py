@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from deskraft.statemachine.accounts.groups.model import ChangeGroup, PutGroup
 from deskraft.statemachine.accounts.users.model import SetRole
 from deskraft.statemachine.booking.bookings.model import Booking, BookingCancelled, DayGrid, SeatBooked
+from deskraft.statemachine.booking.checkin.model import BookingReleased
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.passes.model import (
     AccountKey,
@@ -179,7 +180,7 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
     for index, _, event in state.feed.after((0, 0), len(state.feed)):
         if isinstance(event, SpaceRevised):
             is_required[event.space.id] = event.rules.policy.passes_required
-        elif isinstance(event, BookingCancelled):
+        elif isinstance(event, BookingCancelled | BookingReleased):
             if (event.booking.id, event.at_ms) not in refunds:
                 returns_free_until_ms[event.booking.id] = event.at_ms + EXACT_UNDO_MS
         elif isinstance(event, SeatBooked) and is_required.get(event.booking.space_id):

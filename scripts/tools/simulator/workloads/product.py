@@ -33,6 +33,7 @@ from scripts.tools.simulator.workloads import (
     factors,
     invitations,
     meeting_series,
+    no_shows,
     rooms,
     staff_lists,
     undo,
@@ -125,6 +126,7 @@ class Product:
         self._every_seconds = every_seconds
         self._rng = stream(world.seed, "product")
         self._undo_rng = stream(world.seed, "undo")
+        self._no_shows_rng = stream(world.seed, "no-shows")
         self._clerks = CLERKS if front_desk else ()
         self._quotas = quotas
         # The quota workload's limits would override the policy that requires passes.
@@ -197,6 +199,8 @@ class Product:
             chosen = rooms.set_up(state)
         elif (restoring := self._undo(person.id, state)) is not None:
             chosen = restoring
+        elif (ending := self._no_show(person.id, state)) is not None:
+            chosen = ending
         elif (
             self._meetings
             and person.id in REGULARS
@@ -270,6 +274,11 @@ class Product:
         if not (is_clerk or user_id in REGULARS) or rng.random() >= UNDO_SHARE:
             return None
         return undo.next_act(user_id, state, rng, is_clerk=is_clerk)
+
+    def _no_show(self, user_id: str, state: State) -> Chosen | None:
+        if state.version < SINCE["MarkNoShow"] or not self._world.settings.no_shows:
+            return None
+        return no_shows.next_act(user_id, state, self._no_shows_rng, GRACE_MINUTES)
 
     def _do(
         self, person: Person, name: str, kind: str, command: Command, listed: tuple[str, ...], version: int

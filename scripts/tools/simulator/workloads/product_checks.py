@@ -80,7 +80,7 @@ def complaints(acts: list[Act], state: State, bookings: Container[str], *, defer
     for place, event in events:
         replay.see(place, event)
     replay.end(state)
-    late = deadline_complaints(event for _, event in events)
+    late = deadline_complaints(event for place, event in events if place not in replay.marked_no_shows)
     return [*replay.found, *late, *_kept(acts, state, bookings), *_sessions(acts, events)]
 
 
@@ -117,6 +117,7 @@ class Replay:
         self._limits = {
             _place_of(act): it for act in acts if isinstance(it := act.operation.command, SetLimits)
         }
+        self.marked_no_shows = {_place_of(act) for act in acts if act.operation.kind == "no-show"}
         self._deputies: dict[str, tuple[str, ...]] = {}  # Each user's current deputies, by user id.
         self._deputies_ever = {
             each for act in self._choices.values() for each in getattr(act.operation.command, "user_ids", ())
@@ -230,6 +231,8 @@ class Replay:
                     self._approved.pop(booking.id, None)
                     self._note_used(booking)
             case BookingReleased(booking=booking) | BookingDeclined(booking=booking):
+                if place in self.marked_no_shows:
+                    self._note_cancellation(booking.id)
                 self._over.pop(booking.id, None)
                 self._approved.pop(booking.id, None)
                 self._live.pop(booking.id, None)

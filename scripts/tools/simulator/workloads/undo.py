@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from deskraft.statemachine.booking.bookings.model import BookSeat, DayGrid
+from deskraft.statemachine.booking.bookings.model import Booking, BookSeat, DayGrid
 from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import State
@@ -23,6 +23,11 @@ def next_act(user_id: str, state: State, rng: random.Random, *, is_clerk: bool) 
     if not cancelled:
         return None
     booking = rng.choice(sorted(cancelled, key=lambda booking: booking.cancelled_at_ms)[-NEWEST:])
+    return restoring(state, booking)
+
+
+def restoring(state: State, booking: Booking) -> Chosen:
+    """Build the command that restores a booking."""
     space = state.spaces.by_id[booking.space_id]
     slots = (booking.end_cell - booking.start_cell) // space.slot_cells
     windows = windows_under(rules_of(state, ANNEX)) if space.id == ANNEX else ((booking.start_cell, slots),)

@@ -1,0 +1,38 @@
+"""When a booking without a check-in becomes a no-show. The check-in timer and the front desk share these rules."""
+
+from __future__ import annotations
+
+from deskraft.statemachine.booking import deadlines, lost_time
+from deskraft.statemachine.booking.approval.held_places import approved_booking
+from deskraft.statemachine.booking.bookings.model import Booking
+from deskraft.statemachine.booking.policies import MINUTE_MS
+from deskraft.statemachine.record import CELL_MS
+from deskraft.statemachine.store.tables import Tables
+
+DEFAULT_GRACE_MINUTES = 15  # How long staff wait in a space that has no grace period.
+
+
+def excused_until(tables: Tables, booking: Booking, now_ms: int) -> int | None:
+    """Return None unless a closure or an unusable seat has disrupted the booking, which is then never a no-show.
+
+    For a disrupted booking, return its first usable cell, or 0 if its start was usable.
+    """
+    approved = approved_booking(tables, booking) or booking
+    lost = lost_time.lost_ranges(tables, approved)
+    if lost and lost[0][0] == approved.start_cell:
+        return lost[0][1]
+    return 0 if lost or lost_time.is_disrupted(tables, approved, now_ms) else None
+
+
+def markable_from_ms(tables: Tables, booking: Booking, now_ms: int) -> int:
+    """Return the time from which staff can mark a live booking without a check-in as a no-show."""
+    rule = tables.check_ins.rules.get(booking.space_id)
+    grace_ms = (rule.grace_minutes if rule and rule.grace_minutes else DEFAULT_GRACE_MINUTES) * MINUTE_MS
+    timer_ms = 0
+    if rule and rule.grace_minutes and (pending := tables.check_ins.expected.get(booking.id)):
+        timer_ms = now_ms + grace_ms if deadlines.awaits_restart(tables, booking) else pending.due_ms
+    expected_ms = max(booking.start_cell * CELL_MS, booking.created_at_ms)
+    usable_from = excused_until(tables, booking, now_ms)
+    if usable_from and usable_from < booking.end_cell:
+        expected_ms = max(expected_ms, usable_from * CELL_MS)
+    return max(expected_ms + grace_ms, timer_ms)
