@@ -22,6 +22,8 @@ from deskraft.wire.passes import (
     LedgerView,
     PassesView,
     PassUnit,
+    PaysFor,
+    PlanChangeView,
     RefundView,
 )
 
@@ -37,9 +39,11 @@ class Passes:
     def __init__(self, client: BaseClient) -> None:
         self._client = client
 
-    async def mine(self, *, limit: int | None = None, cursor: str | None = None) -> PassesView:
-        """Return the balances that the caller can spend, and their ledger, newest first."""
-        query = _given(limit=limit, cursor=cursor)
+    async def mine(
+        self, *, limit: int | None = None, cursor: str | None = None, day: date | str = ""
+    ) -> PassesView:
+        """Return the balances that the caller can spend, and their ledger, newest first. `day` adds what is `left` for that date."""
+        query = _given(limit=limit, cursor=cursor, date=str(day))
         return await self._client.send("GET", "/api/v1/me/passes", None, PassesView, query=query)
 
     async def cost(
@@ -81,13 +85,16 @@ class Passes:
         valid_until: date | str = "",
         reason: str = "",
         repeat: Literal["monthly"] | None = None,
+        pays_for: PaysFor | None = None,
+        renews_on: date | str = "",
         key: str | None = None,
     ) -> LedgerLineView:
         """Grant passes to a person or a group. Repeating the call with the same `key` grants them only once. Raises Refused:
         "pass-expired".
 
         `valid_until` is the last booking date that the passes can pay for, and `expires_on` is the last date on which they can be spent.
-        `repeat` starts a monthly plan, or changes the amount of the existing plan from its next renewal.
+        `repeat` starts a monthly plan, or changes the amount of the existing plan from its next renewal. With
+        `pays_for="own-month"`, each month pays for its own dates. `renews_on` is the first renewal, at most a month ahead.
         """
         body = _given(
             amount=amount,
@@ -98,8 +105,17 @@ class Passes:
             valid_until=str(valid_until),
             reason=reason,
             repeat=repeat,
+            pays_for=pays_for,
+            renews_on=str(renews_on),
         )
         return await self._client.send("POST", _ALL, body, LedgerLineView, key=key)
+
+    async def preview_plan_change(
+        self, unit: PassUnit, amount: float = 0, *, user_id: str = "", group_id: str = ""
+    ) -> PlanChangeView:
+        """Return the later bookings that a plan has paid for, and what a new `amount` would not cover. 0 stands for a stop."""
+        query = _given(unit=unit, amount=str(amount), user_id=user_id, group_id=group_id)
+        return await self._client.send("GET", _ALL + "/plan-change", None, PlanChangeView, query=query)
 
     async def stop_plan(
         self, unit: PassUnit, *, user_id: str = "", group_id: str = "", key: str | None = None
@@ -186,6 +202,7 @@ class BlockingPasses(Blocking):
     cost = call(Passes.cost)
     refund = call(Passes.refund)
     grant = call(Passes.grant)
+    preview_plan_change = call(Passes.preview_plan_change)
     stop_plan = call(Passes.stop_plan)
     correct = call(Passes.correct)
     balances = call(Passes.balances)

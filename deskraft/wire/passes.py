@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Literal, get_args
 
 from msgspec import Meta, Struct
 
-from deskraft.wire.bookings import KnownUnit, PersonView, RenewsOn
+from deskraft.wire.bookings import KnownUnit, PersonView, RenewsOn, ShortageView
 from deskraft.wire.bookings import PassUnit as PassUnit
 from deskraft.wire.fields import Instant, known
 from deskraft.wire.groups import GroupNameView
@@ -16,6 +16,8 @@ KnownCause = Annotated[
     str, known("moved", "unavailable", "staff", "declined", "promotion", "erased", "carried")
 ]
 Amount = int | float
+PaysFor = Literal["own-month", "any-date"]
+ValidFrom = Annotated[str | None, Meta(description="For a month of an own-month plan, its first date.")]
 
 
 class LotView(Struct, frozen=True):
@@ -28,6 +30,7 @@ class LotView(Struct, frozen=True):
     amount: Amount
     expires_on: str | None
     valid_until: str | None = None
+    valid_from: ValidFrom = None
 
 
 class MonthlyPlanView(Struct, frozen=True):
@@ -36,6 +39,7 @@ class MonthlyPlanView(Struct, frozen=True):
     amount: Amount
     renews_on: str
     paused: Annotated[bool, Meta(description="The holder is blocked, so the plan does not renew.")]
+    pays_for: Annotated[str, known(*get_args(PaysFor))] = "any-date"
 
 
 class MonthlyLimitView(Struct, frozen=True):
@@ -49,7 +53,10 @@ class MonthlyLimitView(Struct, frozen=True):
 
 
 class BalanceView(Struct, frozen=True):
-    """The passes of a person or a group in one unit: granted + corrected = spent + expired + balance. `spent` is net of refunds."""
+    """The passes of a person or a group in one unit: granted + corrected = spent + expired + balance. `spent` is net of refunds.
+
+    `balance` is the current month and the packs. What bookings have drawn from later months counts in `granted` and `spent`.
+    """
 
     user: PersonView | None
     group: GroupNameView | None
@@ -61,9 +68,36 @@ class BalanceView(Struct, frozen=True):
     expired: Amount
     lots: Annotated[
         list[LotView],
-        Meta(description="The lots of passes, in the order in which they are spent: earliest expiry first."),
+        Meta(
+            description="The lots in the order of spending: a plan's own month, then earliest expiry first."
+        ),
     ]
     plan: MonthlyPlanView | None = None
+    drawn_ahead: Annotated[
+        Amount, Meta(description="What the plan's later months will pay for bookings.")
+    ] = 0
+    not_covered: Annotated[
+        Amount, Meta(description="What was drawn ahead for recent or coming dates, and no plan pays for.")
+    ] = 0
+    left: Annotated[Amount | None, Meta(description="What can pay for the requested `date`.")] = None
+
+
+class DrawnBookingView(Struct, frozen=True):
+    """The passes that a booking has drawn from a later month of a plan, for one local date."""
+
+    booking_id: str
+    user: PersonView | None
+    space_id: str
+    date: str
+    amount: Amount
+
+
+class PlanChangeView(Struct, frozen=True):
+    """The effect of stopping or changing a plan. Its later bookings stay, and `not_covered` of their passes would be unpaid."""
+
+    items: Annotated[list[DrawnBookingView], Meta(description="The first 200, earliest first.")]
+    count: int
+    not_covered: Amount
 
 
 class LedgerLineView(Struct, frozen=True):
@@ -72,7 +106,10 @@ class LedgerLineView(Struct, frozen=True):
     number: int
     at: Instant
     kind: Annotated[
-        str, known("granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped")
+        str,
+        known(
+            "granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped", "advanced"
+        ),
     ]
     unit: KnownUnit
     amount: Amount
@@ -105,6 +142,7 @@ class LedgerLineView(Struct, frozen=True):
     warnings: Annotated[
         tuple[PolicyWarningView, ...], Meta(description="Only in the response to a grant or correction.")
     ] = ()
+    valid_from: ValidFrom = None
 
 
 class PassesView(Struct, frozen=True):
@@ -148,6 +186,11 @@ class CostView(Struct, frozen=True, omit_defaults=True):
     expired: Annotated[
         Amount, Meta(description="The part of a refund that is lost, because its passes have expired.")
     ] = 0
+    left: Annotated[
+        Amount | None,
+        Meta(description="What can pay for the booking's date, if that differs from `balance`."),
+    ] = None
+    shortage: ShortageView | None = None
 
 
 class ChargesView(Struct, frozen=True):

@@ -14,6 +14,7 @@ from deskraft.wire.bookings import (
     NextStart,
     PersonView,
     RenewsOn,
+    ShortageView,
     Until,
 )
 from deskraft.wire.fields import known
@@ -38,6 +39,7 @@ class PlacedView(Struct, frozen=True):
     next_start: NextStart = None
     unit: LackingUnit = None
     renews_on: RenewsOn = None
+    shortage: ShortageView | None = None
 
 
 class EndedAssignmentView(Struct, frozen=True):
@@ -148,3 +150,4 @@ class ProblemView(Struct, frozen=True, omit_defaults=True):
     contact: Annotated[str, Meta(description="How to reach the front desk, if its staff can help.")] = ""
     unit: LackingUnit = None
     renews_on: RenewsOn = None
+    shortage: ShortageView | None = None

@@ -40,13 +40,24 @@ def lot_of(state: State, amount: int, expires_on: date | None, valid_until: date
     return Lot(amount, expires, ends * 1000, valid)
 
 
-def plan_of(state: State, grant: Adjustment, now_ms: int) -> StartPlan:
-    """Build the command that repeats a grant each month. The plan begins today in the time zone where dates end last."""
-    clocks = (datetime.fromtimestamp(now_ms // 1000, zone_of(name)) for name in _zones(state))
+def plan_of(state: State, grant: Adjustment, now_ms: int, renews_on: date | None = None) -> StartPlan:
+    """Build the command that repeats a grant each month. The plan begins today in the time zone where dates end last.
+
+    Raises ValueError with the reason if `renews_on`, the first renewal, is not within a month.
+    """
+    clocks = [datetime.fromtimestamp(now_ms // 1000, zone_of(name)) for name in _zones(state)]
     now = min(clocks, key=_offset_cells)
-    last_day = date.fromordinal(renewal_after(now.toordinal(), now.day) - 1)
+    latest = month_after(max(clock.date() for clock in clocks))
+    if renews_on is not None and not now.date() < renews_on <= latest:
+        raise ValueError(f"must be after today, and no later than {latest}")
+    last_day = (renews_on or month_after(now.date())) - timedelta(days=1)
     lot = lot_of(state, grant.lot.amount, last_day)
-    return StartPlan(grant.key, lot, now.day, _offset_cells(now), grant.reason)
+    return StartPlan(grant.key, lot, (renews_on or now).day, _offset_cells(now), grant.reason)
+
+
+def month_after(day: date) -> date:
+    """Return the same day of the next month, or that month's last day."""
+    return date.fromordinal(renewal_after(day.toordinal(), day.day))
 
 
 def _offset_cells(moment: datetime) -> int:

@@ -24,6 +24,7 @@ from deskraft.api.core.local_time import (
 )
 from deskraft.api.core.transport.content import Content, ResponseCache
 from deskraft.api.core.views.serializers import seats_shown
+from deskraft.api.core.views.shortfalls import shortage_view
 from deskraft.statemachine.booking import decision, personal_limits, policies
 from deskraft.statemachine.booking.bookings.model import Booking, BookSeat
 from deskraft.statemachine.booking.passes.charging import payer_for
@@ -228,6 +229,7 @@ def refusal_view(violation: decision.Violation, zone: ZoneInfo) -> SlotRefusalVi
         next_start,
         limit.unit or None,
         optional_date(limit.renews_on),
+        shortage_view(limit.shortage),
     )
 
 

@@ -16,6 +16,7 @@ def violations(state: State) -> list[str]:
     """
     passes, found = state.passes, []
     held: Counter[AccountKey] = Counter()
+    drawn: Counter[tuple[AccountKey, int]] = Counter()
     days: dict[tuple[str, str, int], Paid] = {}
     for booking_id, payment in passes.payments.items():
         booking = state.bookings.by_id.get(booking_id)
@@ -27,7 +28,9 @@ def violations(state: State) -> list[str]:
             found.append(f"passes are held for {booking_id}, which is no booking or was cancelled in time")
         if not _is_paid(payment):
             found.append(f"{booking_id} has not paid what it owes")
-        if any(0 < paid.lot.valid_until < paid.day for paid in payment.paid):
+        if any(
+            0 < paid.lot.valid_until < paid.day or paid.day < paid.lot.valid_from for paid in payment.paid
+        ):
             found.append(f"{booking_id} has paid with a pass that is not valid on that date")
         for paid in payment.paid:
             desk_day = payment.user_id, paid.space_id, paid.day
@@ -37,6 +40,7 @@ def violations(state: State) -> list[str]:
             account = passes.accounts.get(paid.key)
             if is_first and account is not None and account.number == paid.account_number:
                 held[paid.key] += paid.lot.amount
+                drawn[paid.key, paid.day] += paid.lot.amount if paid.lot.drawn else 0
     # Archiving a booking or erasing its user deletes its payment, so totals match exactly only if neither has happened.
     has_all = not state.archive.mark.rows and all(user.login_key for user in state.accounts.users.values())
     for key, account in passes.accounts.items():
@@ -47,6 +51,10 @@ def violations(state: State) -> list[str]:
             found.append(f"the passes of {key} are negative")
         if account.spent < held[key] or (has_all and account.spent != held[key]):
             found.append(f"{key} has spent {account.spent}, and bookings hold {held[key]}")
+        if any(lot.drawn for lot in account.lots):
+            found.append(f"{key} can spend passes that were drawn ahead")
+        if has_all and not all(0 < advance.amount <= drawn[key, advance.day] for advance in account.advances):
+            found.append(f"{key} has an advance that no booking has drawn")
     return found
 
 

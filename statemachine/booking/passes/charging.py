@@ -129,7 +129,9 @@ def shortfall_violation(tables: Tables, shortfall: Shortfall | None) -> LimitVio
         return None
     limit = Limit(shortfall.needed, left=shortfall.available)
     if tables.version >= gates.SHORTFALL_NAMES_UNIT:
-        limit = replace(limit, unit=shortfall.unit, renews_on=shortfall.renews_on)
+        limit = replace(
+            limit, unit=shortfall.unit, renews_on=shortfall.renews_on, shortage=shortfall.shortage
+        )
     return "no-pass", limit
 
 
@@ -143,16 +145,19 @@ def _pay(transaction: Transaction, booking_id: str, user_id: str, dues: Dues) ->
     return settle(transaction, Payment(booking_id, user_id, dues, (), ()))
 
 
-def charge(tables: Tables, context: ApplyContext, payment: Payment, cause: Cause = "") -> tuple[Paid, ...]:
-    """Charge or refund passes for a bill that the user's balance is already verified or guaranteed to cover. Return the refunds."""
+def charge(tables: Tables, context: ApplyContext, payment: Payment, cause: Cause = "") -> Transaction | None:
+    """Charge or refund passes for a bill that the user's balance is already verified or guaranteed to cover.
+
+    Return the committed transaction, or None if nothing has changed.
+    """
     if not payment.dues and payment.booking_id not in tables.passes.payments:
-        return ()
+        return None
     transaction = Transaction(tables, context)
     if settle(transaction, payment, cause) is not None:
         _keep_payment(tables, payment.booking_id)
-        return ()
+        return None
     transaction.commit()
-    return tuple(transaction.refunds)
+    return transaction
 
 
 def _keep_payment(tables: Tables, booking_id: str) -> None:
@@ -245,9 +250,11 @@ def charge_ended(
         deprecated.charge_ended(tables, context, before, ended)
         return
     bill = bills.after_end(tables, context, before, ended, actor_id, revoked=revoked, attendance=attendance)
-    refunds = charge(tables, context, *bill)
-    if (record := tables.undo.records.get(ended.id)) is not None:
-        tables.undo.put(replace(record, refunds=refunds))
+    transaction = charge(tables, context, *bill)
+    record = tables.undo.records.get(ended.id)
+    if transaction is not None and record is not None:
+        switches = transaction.switches if tables.version >= gates.UNDO_SWITCHES_BACK else ()
+        tables.undo.put(replace(record, refunds=tuple(transaction.refunds), switches=tuple(switches)))
 
 
 def forfeit_inside_cutoff(tables: Tables, context: ApplyContext, user_id: str, limit: int) -> None:

@@ -7,9 +7,13 @@ from typing import Literal, NamedTuple
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.passes.units import Unit
-from deskraft.statemachine.record import Record
+from deskraft.statemachine.limits import ADVANCE_KEPT_DAYS
+from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY, Record
+from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
 
-LineKind = Literal["granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped"]
+LineKind = Literal[
+    "granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped", "advanced"
+]
 # The reason for a ledger line; empty for an ordinary booking, cancellation or expiry.
 Cause = Literal["", "moved", "unavailable", "staff", "declined", "promotion", "erased"]
 NEVER_MS = 1 << 62  # The expiry time of passes that never expire.
@@ -31,26 +35,41 @@ class Lot(Record, frozen=True):
 
     `expires_on` is the last date on which the passes can be spent, and `valid_until` is the last date that they can pay for.
     Both are date ordinals, or 0 for none. `expires_ms` is the end of the earlier of the two dates.
+
+    Only a month of an own-month plan has `valid_from`, the first date that it can pay for. `drawn` marks passes that a booking
+    took before their month began (`months.py`).
     """
 
     amount: int
     expires_on: int = 0
     expires_ms: int = NEVER_MS
     valid_until: int = 0
+    valid_from: int = 0
+    drawn: bool = False
 
     @property
     def terms(self) -> tuple[int, int]:
-        """The two expiry dates, which identify a lot within its account."""
+        """The two expiry dates."""
         return self.expires_on, self.valid_until
 
     @property
+    def identity(self) -> tuple[int, int, int, bool]:
+        """What distinguishes a lot within its account. A plan's month never merges with a pack that ends on the same date."""
+        return self.expires_on, self.valid_until, self.valid_from, self.drawn
+
+    @property
+    def priority(self) -> tuple[bool, int, int]:
+        """The sort key for spending: a payment made elsewhere, then a plan's own month, then the lot that expires first."""
+        return self.expires_ms > 0 and not self.valid_from, self.expires_ms, self.valid_until or LAST_DATE
+
+    @property
     def order(self) -> tuple[int, int]:
-        """The sort key for spending: the lot that expires first is spent first."""
+        """The sort key of an account's lots: earliest expiry first."""
         return self.expires_ms, self.valid_until or LAST_DATE
 
     def covers(self, day: int) -> bool:
         """Return whether the lot can pay for a booking on this local date."""
-        return not self.valid_until or day <= self.valid_until
+        return self.valid_from <= day and (not self.valid_until or day <= self.valid_until)
 
 
 class MonthlyPlan(Record, frozen=True):
@@ -66,6 +85,7 @@ class MonthlyPlan(Record, frozen=True):
     renews_ms: int
     paused: bool = False  # The renewal is overdue, and waits until the holder is unblocked.
     unannounced: int = 0  # The amount of a renewal whose event the timer has not recorded yet.
+    own_month: bool = False  # From the next renewal on, each month pays only for its own dates.
 
     @property
     def due_ms(self) -> int:
@@ -75,10 +95,36 @@ class MonthlyPlan(Record, frozen=True):
         return NEVER_MS if self.paused else self.renews_ms
 
 
+class PlanMonth(Record, frozen=True):
+    """A month of a plan that has begun, and the lot that it granted."""
+
+    first_day: int
+    last_day: int
+    lot: Lot
+
+
+class Advance(Record, frozen=True):
+    """The passes that were drawn ahead for one date, and that no month has paid yet.
+
+    `line` is the ledger line of the latest draw. The retention period of `space_id` applies to all of the date's lines.
+    """
+
+    day: int
+    amount: int
+    space_id: str
+    line: int
+
+    @property
+    def kept_until_ms(self) -> int:
+        """The time after which no refund or renewal can reach the date, so that only the ledger needs to record it."""
+        return (self.day + ADVANCE_KEPT_DAYS - EPOCH_DAY) * CELLS_PER_DAY * CELL_MS
+
+
 class PassAccount(Record, frozen=True):
     """The passes of one holder and unit. `number` distinguishes the account from that of a deleted group with the same id.
 
     `spent` is net of refunds. `lots` holds the remaining passes, earliest expiry first, and adds up to `balance`.
+    `granted` includes the `advances`, which are sorted by date. `months` are the latest months that paid advances, newest first.
     """
 
     key: AccountKey
@@ -89,6 +135,8 @@ class PassAccount(Record, frozen=True):
     expired: int = 0
     lots: tuple[Lot, ...] = ()
     plan: MonthlyPlan | None = None
+    advances: tuple[Advance, ...] = ()
+    months: tuple[PlanMonth, ...] = ()
 
     @property
     def balance(self) -> int:
@@ -96,8 +144,13 @@ class PassAccount(Record, frozen=True):
         return self.granted + self.corrected - self.spent - self.expired
 
     def amount_with(self, terms: tuple[int, int]) -> int:
-        """Return the remaining amount of the lot with these expiry dates, or 0."""
-        return next((lot.amount for lot in self.lots if lot.terms == terms), 0)
+        """Return the remaining amount of the lot with these expiry dates, or 0. A month of an own-month plan does not count."""
+        return next((lot.amount for lot in self.lots if lot.terms == terms and not lot.valid_from), 0)
+
+    def amount_of(self, like: Lot) -> int:
+        """Return the remaining amount of the lot with the same identity, or 0."""
+        identity = like.identity
+        return next((lot.amount for lot in self.lots if lot.identity == identity), 0)
 
 
 class Due(Record, frozen=True):
@@ -124,6 +177,14 @@ class Paid(Record, frozen=True):
     def part(self, amount: int) -> Paid:
         """Return a copy with a different amount."""
         return replace(self, lot=replace(self.lot, amount=amount))
+
+
+class Switch(Record, frozen=True):
+    """A step of a refund: the booking `booking_id` got the refunded passes `given`, and gave up as much of the lot `received`."""
+
+    booking_id: str
+    given: Paid
+    received: Lot
 
 
 class Payment(Record, frozen=True):
@@ -174,6 +235,7 @@ class LedgerLine(Record, frozen=True):
     reverses: int = 0
     carried: bool = False  # True for the sum of old lines of a full ledger.
     monthly_amount: int = 0  # The plan's amount, in a line that starts, renews or changes a plan.
+    valid_from: int = 0
 
 
 class Adjustment(Record, frozen=True):
@@ -199,6 +261,7 @@ class StartPlan(Record, frozen=True, tag=301):
     """Grant passes now and again each month, as staff. `lot` is the first month, and expires at the first renewal.
 
     If the holder already has a plan of that unit, nothing is granted, and the new amount applies from that plan's next renewal.
+    An empty `pays_for` keeps the kind of that plan, and starts a first plan as `any-date`.
     """
 
     key: AccountKey
@@ -206,6 +269,7 @@ class StartPlan(Record, frozen=True, tag=301):
     day_of_month: int
     utc_offset: int
     reason: str = ""
+    pays_for: Literal["", "any-date", "own-month"] = ""
 
 
 class StopPlan(Record, frozen=True, tag=302):

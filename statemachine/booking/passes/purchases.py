@@ -7,8 +7,11 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
+from deskraft.statemachine.booking.passes import months
 from deskraft.statemachine.booking.passes.dues import Item
-from deskraft.statemachine.booking.passes.model import AccountKey, Lot
+from deskraft.statemachine.booking.passes.model import AccountKey, Lot, Paid, PassAccount
+from deskraft.statemachine.booking.passes.shortage import shortage_of
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction, next_renewal
 from deskraft.statemachine.booking.passes.units import UNITS
 
@@ -37,23 +40,63 @@ def choose_lots(transaction: Transaction, user_id: str, needs: Needs) -> list[Pu
         if not items:
             continue
         accounts = transaction.usable(user_id, unit)
-        balances = {account.key: list(account.lots) for account in accounts}
-        chosen = []
+        balances = _balances(transaction, user_id, accounts, [item.day for item in items])
+        missing: Needs = {}
         for item in items:
-            chosen += _take(transaction, balances, item, needs[item])
-        needed = sum(needs[item] for item in items)
-        available = sum(purchase.lot.amount for purchase in chosen)
-        if available < needed:
-            return Shortfall(unit, needed, available, next_renewal(accounts))
-        purchases += chosen
+            chosen = _take(transaction, balances, item, needs[item])
+            purchases += chosen
+            if lacking := needs[item] - sum(purchase.lot.amount for purchase in chosen):
+                missing[item] = lacking
+        overdraft = transaction.overdraft
+        if overdraft is not None and overdraft.key.unit == unit:
+            purchases += [_overdrawn(overdraft, item, amount) for item, amount in missing.items()]
+        elif missing:
+            needed = sum(needs[item] for item in items)
+            shortfall = Shortfall(unit, needed, needed - sum(missing.values()), next_renewal(accounts))
+            if transaction.tables.version < gates.SHORTFALL_NAMES_REASON:
+                return shortfall
+            return shortfall._replace(shortage=shortage_of(transaction, user_id, accounts, min(missing)))
     return sorted(purchases, key=lambda purchase: purchase.item.day)
+
+
+def _overdrawn(overdraft: Paid, item: Item, amount: int) -> Purchase:
+    lot = replace(overdraft.lot, amount=amount)
+    if not lot.covers(item.day):
+        lot = replace(lot, valid_from=item.day, valid_until=item.day)
+    return Purchase(overdraft.key, lot, item)
+
+
+def from_own_month(transaction: Transaction, user_id: str, item: Item, amount: int) -> list[Purchase]:
+    """Return purchases of up to `amount` passes from the plans' months in which the item's date lies."""
+    balances = _balances(transaction, user_id, transaction.usable(user_id, item.unit), [item.day])
+    own_months = {key: [lot for lot in lots if lot.valid_from] for key, lots in balances.items()}
+    return _take(transaction, own_months, item, amount)
+
+
+def left_for(transaction: Transaction, user_id: str, accounts: list[PassAccount], day: int) -> int:
+    """Return how much the user can spend from these accounts on a booking for a date."""
+    balances = _balances(transaction, user_id, accounts, [day])
+    return sum(lot.amount for lots in balances.values() for lot in lots if lot.covers(day))
+
+
+def _balances(
+    transaction: Transaction, user_id: str, accounts: list[PassAccount], days: list[int]
+) -> Balances:
+    """Return each account's lots, with its later months for these dates, in the order in which they are spent."""
+    balances = {}
+    for account in accounts:
+        own_months = [lot for lot in account.lots if lot.valid_from]
+        own_months += months.drawable(transaction, account, user_id, days)
+        packs = [lot for lot in account.lots if not lot.valid_from] if own_months else account.lots
+        balances[account.key] = [*sorted(own_months, key=lambda lot: lot.order), *packs]
+    return balances
 
 
 def _take(transaction: Transaction, balances: Balances, item: Item, amount: int) -> list[Purchase]:
     """Remove up to `amount` passes for an item from `balances`, and return them."""
     purchases = []
     while amount:
-        choice = _first_to_expire(transaction, balances, item.day)
+        choice = _first_to_spend(transaction, balances, item.day)
         if choice is None:
             break
         key, position = choice
@@ -66,8 +109,8 @@ def _take(transaction: Transaction, balances: Balances, item: Item, amount: int)
     return purchases
 
 
-def _first_to_expire(transaction: Transaction, balances: Balances, day: int) -> tuple[AccountKey, int] | None:
-    """Return the account and position of the earliest-expiring lot that is valid for `day`, or None.
+def _first_to_spend(transaction: Transaction, balances: Balances, day: int) -> tuple[AccountKey, int] | None:
+    """Return the account and position of the first lot by `Lot.priority` that is valid for `day`, or None.
 
     On a tie, the user's own lot is preferred to a group's.
     """
@@ -77,7 +120,7 @@ def _first_to_expire(transaction: Transaction, balances: Balances, day: int) -> 
         for position, lot in enumerate(lots):
             examined += 1
             if lot.covers(day):
-                orders[key, position] = lot.order
+                orders[key, position] = lot.priority
                 break
     transaction.context.work += examined
     return min(orders, key=orders.__getitem__, default=None)

@@ -24,7 +24,7 @@ from deskraft.statemachine.booking.passes.model import (
     StartPlan,
     StopPlan,
 )
-from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH
+from deskraft.statemachine.booking.passes.plans import LONGEST_MONTH, current_month, date_at
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS, in_units
 from deskraft.statemachine.booking.waitlist.rules import serve_again, serve_holders
@@ -81,17 +81,31 @@ def start_plan(tables: Tables, context: ApplyContext, envelope: Envelope, comman
     account = transaction.open(command.key)
     lot = command.lot
     facts = {"by_user_id": envelope.scope, "reason": command.reason, "monthly_amount": lot.amount}
-    if account.plan is None:
-        plan = MonthlyPlan(
-            lot.amount, command.day_of_month, command.utc_offset, lot.expires_on + 1, lot.expires_ms
-        )
-        refusal = _credit(transaction, replace(account, plan=plan), lot, "granted", **facts)
-        if refusal is not None:
-            return context.refuse(refusal)
-    else:
-        transaction.set_plan(account, replace(account.plan, amount=lot.amount))
+    own_month = command.pays_for == "own-month"
+    if account.plan is not None:
+        own_month = own_month if command.pays_for else account.plan.own_month
+        transaction.set_plan(account, replace(account.plan, amount=lot.amount, own_month=own_month))
         transaction.write(account.key, "plan-changed", Lot(0), account.balance, **facts)
-    return _commit_line(transaction, transaction.lines[-1])
+        outcome = _commit_line(transaction, transaction.lines[-1])
+        if own_month:  # The later months may have more to draw on.
+            _serve_accounts(tables, context, [account.key])
+        return outcome
+    plan = MonthlyPlan(
+        lot.amount,
+        command.day_of_month,
+        command.utc_offset,
+        lot.expires_on + 1,
+        lot.expires_ms,
+        own_month=own_month,
+    )
+    today = date_at(((0, command.utc_offset),), context.now_ms)
+    month = current_month(plan, min(today, lot.expires_on))
+    refusal = _credit(transaction, replace(account, plan=plan), month.lot, "granted", **facts)
+    if refusal is not None:
+        return context.refuse(refusal)
+    line = transaction.lines[-1]
+    account = transaction.begin_month(transaction.open(account.key), month)
+    return _commit_line(transaction, replace(line, balance=account.balance))
 
 
 @rule(StopPlan, bulk=True)
@@ -164,7 +178,10 @@ def announce(context: ApplyContext, line: LedgerLine) -> int:
 
 def _serve_credited(tables: Tables, context: ApplyContext, lines: list[LedgerLine]) -> None:
     """Retry the waitlist entries of the holders whose balances these lines raise."""
-    keys = [line.key for line in lines if line.amount > 0]
+    _serve_accounts(tables, context, [line.key for line in lines if line.amount > 0])
+
+
+def _serve_accounts(tables: Tables, context: ApplyContext, keys: list[AccountKey]) -> None:
     user_ids = [key.user_id for key in keys]
     group_ids = [key.group_id for key in keys if key.group_id]
     serve_holders(tables, context, user_ids, group_ids)
@@ -198,6 +215,8 @@ def _is_amount_valid(item: Adjustment) -> bool:
 
 
 def _are_terms_valid(lot: Lot) -> bool:
+    if lot.valid_from or lot.drawn:
+        return False
     if not all(0 <= day <= LAST_DATE for day in lot.terms):
         return False
     if any(lot.terms):
@@ -240,7 +259,7 @@ def _credit(
         return "pass-expired"
     if not transaction.tables.passes.has_room_for(account.key):
         return "too-many-passes"
-    if len(account.lots) >= MAX_PASS_LOTS and not account.amount_with(lot.terms):
+    if len(account.lots) >= MAX_PASS_LOTS and not account.amount_of(lot):
         return "too-many-passes"
     transaction.add(account, lot, kind, **facts)
     return None
@@ -249,7 +268,11 @@ def _credit(
 def _debit_one_lot(
     transaction: Transaction, account: PassAccount, debit: Lot, **facts: object
 ) -> Code | None:
-    if account.amount_with(debit.terms) < -debit.amount:
+    """Deduct from the lot with the debit's dates, or else from the plan's month that ends on the same date."""
+    if not account.amount_of(debit):
+        month = next((lot for lot in account.lots if lot.terms == debit.terms), debit)
+        debit = replace(debit, valid_from=month.valid_from)
+    if account.amount_of(debit) < -debit.amount:
         return "balance-too-low"
     transaction.add(account, debit, "corrected", **facts)
     return None
@@ -291,7 +314,7 @@ def _catch_up(tables: Tables, context: ApplyContext, key: AccountKey) -> None:
         return
     tables.passes.put_account(replace(account, plan=replace(plan, unannounced=0)))
     context.record(PassesChanged(*key, "granted", plan.unannounced, account.balance, "", context.now_ms))
-    serve_holders(tables, context, [key.user_id], [key.group_id] if key.group_id else [])
+    _serve_accounts(tables, context, [key])
 
 
 @timer_handler(REFUND_DUE)

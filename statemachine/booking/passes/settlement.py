@@ -11,8 +11,9 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.booking.bookings.model import LIVE
-from deskraft.statemachine.booking.passes import refunds
+from deskraft.statemachine.booking.passes import months, refunds
 from deskraft.statemachine.booking.passes.dues import (
     Dues,
     Item,
@@ -24,7 +25,13 @@ from deskraft.statemachine.booking.passes.dues import (
     union,
 )
 from deskraft.statemachine.booking.passes.model import Cause, Paid, Payment
-from deskraft.statemachine.booking.passes.purchases import Needs, Purchase, choose_lots, latest_first
+from deskraft.statemachine.booking.passes.purchases import (
+    Needs,
+    Purchase,
+    choose_lots,
+    from_own_month,
+    latest_first,
+)
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import Unit, is_per_date
 from deskraft.statemachine.store.tables import Tables
@@ -55,17 +62,67 @@ def settle(
     if reuse:
         payment = paid_date_costs_no_hours(transaction, payment)
         payment, donors = never_pay_twice(transaction, payment)
+    payment = _with_current_months(transaction, payment)
     cover = _cover_both_outcomes(transaction, payment)
     purchases = choose_lots(transaction, payment.user_id, cover.unmet)
     if isinstance(purchases, Shortfall):
         return purchases
-    passes = [_rebook(transaction, payment, paid, item) for paid, item in cover.used]
-    passes += [_spend(transaction, payment, purchase) for purchase in purchases]
+    if transaction.tables.version >= gates.MOVE_PREFERS_OWN_MONTH:
+        bought = [_spend(transaction, payment, purchase) for purchase in purchases]
+        bought += _own_month_pays_first(transaction, payment, cover)
+        passes = [_rebook(transaction, payment, paid, item) for paid, item in cover.used] + bought
+    else:
+        passes = [_rebook(transaction, payment, paid, item) for paid, item in cover.used]
+        passes += [_spend(transaction, payment, purchase) for purchase in purchases]
     for donor in donors:
         transaction.payments[donor.booking_id] = donor
     transaction.payments[payment.booking_id] = replace(payment, paid=tuple(passes))
     refunds.refund(transaction, payment, cover.spare, cause)
     return None
+
+
+def _with_current_months(transaction: Transaction, payment: Payment) -> Payment:
+    """Update the dates that the booking's drawn passes can move to.
+
+    A pending change keeps the dates that it was checked against, and a shared desk day stays the same for all its bookings.
+    """
+    if not any(paid.lot.drawn for paid in payment.paid):
+        return payment
+    stored = transaction.tables.passes.payments.get(payment.booking_id)
+    if stored is None or stored.approved_dues:
+        return payment
+    passes = (
+        paid if _is_shared(transaction, payment.user_id, paid) else months.up_to_date(transaction, paid)
+        for paid in payment.paid
+    )
+    return replace(payment, paid=tuple(passes))
+
+
+def _own_month_pays_first(transaction: Transaction, payment: Payment, cover: _Cover) -> list[Paid]:
+    """Charge the new date's own month instead of moving a pack there. Return those passes, and make the pack's passes spare.
+
+    A pack that has expired moves with its booking, because its refund would be lost.
+    """
+    passes = []
+    used = []
+    for paid, item in cover.used:
+        is_live_pack = not paid.lot.valid_from and paid.lot.expires_ms > transaction.context.now_ms
+        purchases = []
+        if (
+            is_live_pack
+            and paid.day != item.day
+            and not payment.approved_dues
+            and transaction.source_of(paid)
+        ):
+            purchases = from_own_month(transaction, payment.user_id, item, paid.lot.amount)
+        passes += [_spend(transaction, payment, purchase) for purchase in purchases]
+        amount = sum(purchase.lot.amount for purchase in purchases)
+        if amount:
+            cover.spare.append(paid.part(amount))
+        if amount < paid.lot.amount:
+            used.append((paid.part(paid.lot.amount - amount), item))
+    cover.used[:] = used
+    return passes
 
 
 def paid_date_costs_no_hours(transaction: Transaction, payment: Payment) -> Payment:
@@ -176,12 +233,12 @@ def _one_day_pays_for_all_desks(transaction: Transaction, payment: Payment, need
 def _is_shared(transaction: Transaction, user_id: str, paid: Paid) -> bool:
     if not is_per_date(paid.key.unit):
         return False
-    return len(transaction.tables.passes.paid_days[user_id, paid.space_id, paid.day]) > 1
+    return len(transaction.tables.passes.paid_days.get((user_id, paid.space_id, paid.day), ())) > 1
 
 
 def _cover(needs: Needs, passes: list[Paid]) -> _Cover:
-    """Match passes to needs, preferring passes that already pay for the same date. The others are used earliest expiry first."""
-    cover = _Cover([], sorted(passes, key=lambda paid: paid.lot.order), dict(needs))
+    """Match passes to needs, preferring passes that already pay for the same date. The others are used by `Lot.priority`."""
+    cover = _Cover([], sorted(passes, key=lambda paid: paid.lot.priority), dict(needs))
     for fits in (_already_pays_for, _can_pay_for):
         if not cover.spare:
             break
@@ -218,9 +275,9 @@ def _can_pay_for(paid: Paid, item: Item) -> bool:
 def _spend(transaction: Transaction, payment: Payment, purchase: Purchase) -> Paid:
     key, lot, item = purchase
     facts = transaction.facts(payment, item.space_id, item.day)
-    account = transaction.take(transaction.open(key), lot, "spent", **facts)
-    line = transaction.lines[-1]
-    paid = Paid(key, account.number, lot, item.space_id, item.day, line.at_ms, line.number)
+    account = transaction.open(key)
+    paid = Paid(key, account.number, lot, item.space_id, item.day, transaction.context.now_ms)
+    paid = months.spend(transaction, account, paid, facts)
     if is_per_date(item.unit):
         transaction.new_days[payment.user_id, item.space_id, item.day] = paid
     return paid
@@ -234,6 +291,7 @@ def _rebook(transaction: Transaction, payment: Payment, paid: Paid, item: Item) 
     account = transaction.source_of(paid)
     if account is None:
         return moved
+    months.move_advance(transaction, moved, paid.day)
     old = transaction.facts(payment, paid.space_id, paid.day)
     credited = account.balance + paid.lot.amount
     transaction.write(account.key, "refunded", paid.lot, credited, cause="moved", reverses=paid.line, **old)

@@ -67,6 +67,8 @@ class PassStore:
         due_ms = account.lots[0].expires_ms if account.lots else NEVER_MS
         if account.plan is not None:
             due_ms = min(due_ms, account.plan.due_ms)
+        if account.advances:
+            due_ms = min(due_ms, account.advances[0].kept_until_ms)
         if due_ms == NEVER_MS:
             self._timers.cancel(_timer_of(account.key))
         else:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from deskraft.statemachine.booking.approval.model import OpenRequest
 from deskraft.statemachine.booking.bookings.model import Alternative, BookSeat
 from deskraft.statemachine.booking.checkin.model import PendingCheckIn
-from deskraft.statemachine.booking.passes.model import Paid, Payment
+from deskraft.statemachine.booking.passes.model import Paid, Payment, Switch
 from deskraft.statemachine.record import Record
 from deskraft.statemachine.spaces.spaces.model import Policy, ZoneRules
 
@@ -44,6 +44,8 @@ class UndoRecord(Record, frozen=True):
     check_in: PendingCheckIn | None
     payment: Payment | None
     refunds: tuple[Paid, ...] = ()  # The passes that the cancellation returned; see `Transaction.refunds`.
+    switches: tuple[Switch, ...] = ()  # The passes that the refund traded with other bookings.
+    not_covered: tuple[Paid, ...] = ()  # See `retaking.not_covered_before`.
 
 
 class Placements(Record, frozen=True):

@@ -13,6 +13,7 @@ from deskraft.statemachine.booking.bookings.cancellation import cancel_and_free
 from deskraft.statemachine.booking.bookings.model import Alternative, Booking
 from deskraft.statemachine.booking.rooms.limits import gap_cells
 from deskraft.statemachine.booking.undo.model import HeldPlace, Terms, UndoRecord
+from deskraft.statemachine.booking.undo.retaking import not_covered_before
 from deskraft.statemachine.limits import EXACT_UNDO_MS
 from deskraft.statemachine.spaces.spaces.model import NO_POLICY
 from deskraft.statemachine.store.occupancy import cells_between
@@ -38,6 +39,7 @@ def record_for_undo(tables: Tables, context: ApplyContext, booking: Booking) -> 
 def _record_of(tables: Tables, context: ApplyContext, booking: Booking) -> UndoRecord:
     places = place_of(booking), *held_besides(booking, approved_place(tables, booking))
     meeting = tables.meetings.by_booking.get(booking.id)
+    payment = tables.passes.payments.get(booking.id)
     return UndoRecord(
         booking_id=booking.id,
         user_id=booking.user_id,
@@ -48,7 +50,8 @@ def _record_of(tables: Tables, context: ApplyContext, booking: Booking) -> UndoR
         headcount=1 if meeting is None else meeting.headcount,
         request=tables.requests.open.get(booking.id),
         check_in=tables.check_ins.expected.get(booking.id),
-        payment=tables.passes.payments.get(booking.id),
+        payment=payment,
+        not_covered=not_covered_before(tables, context, payment),
     )
 
 

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.booking.passes.model import PAID_ELSEWHERE, Paid, Payment
+from deskraft.statemachine.booking.passes.model import Paid, Payment
 from deskraft.statemachine.booking.passes.settlement import settle
 from deskraft.statemachine.booking.passes.transaction import Shortfall, Transaction
 from deskraft.statemachine.booking.passes.units import is_per_date
+from deskraft.statemachine.booking.undo import retaking
 from deskraft.statemachine.booking.undo.model import UndoRecord
-from deskraft.statemachine.limits import EXACT_UNDO_MS
+from deskraft.statemachine.booking.undo.switches import switch_back
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 
@@ -26,8 +27,7 @@ def pay_again(tables: Tables, context: ApplyContext, record: UndoRecord) -> Shor
     passes = [] if remainder is None else list(remainder.paid)
     refunds = _refunds_for(tables, record, payment)
     for source, refund in refunds:
-        cancelled_at_ms = source.expires_at_ms - EXACT_UNDO_MS
-        paid = _take_back(transaction, payment, refund, cancelled_at_ms)
+        paid = retaking.take_back(transaction, payment, refund, source)
         if paid is not None:
             passes.append(paid)
     shortfall = settle(transaction, replace(payment, paid=tuple(passes)), reuse=False)
@@ -38,6 +38,9 @@ def pay_again(tables: Tables, context: ApplyContext, record: UndoRecord) -> Shor
         stored = tables.undo.records[source.booking_id]
         unused = tuple(other for other in stored.refunds if other != refund)
         tables.undo.put(replace(stored, refunds=unused))
+    sources = {source.booking_id: source for source, _ in refunds}
+    switches = [switch for source in sources.values() for switch in source.switches]
+    switch_back(tables, context, record.booking_id, switches)
     return None
 
 
@@ -61,21 +64,3 @@ def _refunds_for(tables: Tables, record: UndoRecord, payment: Payment) -> list[t
                 unpaid_days.remove(day)
                 refunds.append((source, refund))
     return refunds
-
-
-def _take_back(transaction: Transaction, payment: Payment, refund: Paid, cancelled_at_ms: int) -> Paid | None:
-    """Charge as much of a refund as its account still has. Return those passes, or None if nothing is left."""
-    if refund.account_number == PAID_ELSEWHERE:
-        return refund
-    account = transaction.source_of(refund)
-    if account is None:
-        return None
-    if refund.lot.expires_ms <= cancelled_at_ms:
-        # These passes expired as soon as they were refunded, so their expiry is reversed too.
-        account = transaction.add(account, refund.lot, "expired")
-    available = sum(lot.amount for lot in account.lots if lot.terms == refund.lot.terms)
-    if not available:
-        return None
-    paid = refund.part(min(available, refund.lot.amount))
-    transaction.take(account, paid.lot, "spent", **transaction.facts(payment, paid.space_id, paid.day))
-    return replace(paid, line=transaction.lines[-1].number)

@@ -186,6 +186,14 @@ class Affected(Record, frozen=True, tag="affected"):
     token: str
 
 
+class Shortage(Record, frozen=True):
+    """The reason for `no-pass`. `day` is the last day of the passes or of the plan's month, and `unit` the unit that the user holds."""
+
+    reason: Literal["lapsed", "beyond-validity", "wrong-unit", "month-used"]
+    day: int = 0
+    unit: str = ""
+
+
 class Limit(Record, frozen=True, tag="limit"):
     """The details of a refusal by policy: the limit that was hit, and what would be allowed.
 
@@ -202,6 +210,7 @@ class Limit(Record, frozen=True, tag="limit"):
     groups: tuple[str, ...] = ()
     unit: str = ""
     renews_on: int = 0
+    shortage: Shortage | None = None
 
 
 class Seat(Record, frozen=True):

@@ -11,7 +11,7 @@ from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.moves import relocation
 from deskraft.statemachine.booking.passes import bills, plans, prices, settlement, transaction
 from deskraft.statemachine.booking.passes.store import PassStore
-from deskraft.statemachine.booking.undo import repayment
+from deskraft.statemachine.booking.undo import retaking
 from deskraft.statemachine.booking.waitlist import promotion
 from deskraft.statemachine.context import ApplyContext
 from scripts.tools.seeds import FIXED_SEED, seed_of_run
@@ -82,7 +82,7 @@ def price_by_todays_policy(tariff, tables, user_id, space_id, _=None, right=pric
     right(tariff, tables, user_id, space_id)
 
 
-def take_back_and_charge_again(*args, right=repayment._take_back):
+def take_back_and_charge_again(*args, right=retaking.take_back):
     right(*args)
 
 
@@ -107,10 +107,10 @@ def test_scripted_sequence_passes_without_an_injected_bug(feature):
         (DeskHours, promotion, "payer_for", nothing, "promoted-unpaid"),
         (DeskHours, relocation, "charge_change", nothing, "hours-differ"),
         (DeskHours, prices.Tariff, "__init__", price_by_todays_policy, "cost-differs"),
-        (DeskHours, repayment, "_take_back", lambda _, __, refund, ___: refund, "hours-differ"),
+        (DeskHours, retaking, "take_back", lambda _, __, refund, ___: refund, "hours-differ"),
         (DeskHours, bills, "_charged_until", lambda *_, **__: 0, "hours-differ"),
         (DeskHours, settlement, "never_pay_twice", lambda _, payment: (payment, []), "cost-differs"),
-        (MonthlyPlans, repayment, "_take_back", take_back_and_charge_again, "plan-differs"),
+        (MonthlyPlans, retaking, "take_back", take_back_and_charge_again, "plan-differs"),
         (MonthlyPlans, plans, "renewed", grant_every_missed_month, "plan-differs"),
         (MonthlyPlans, plans, "renewed", stay_on_the_shorter_months_day, "plan-differs"),
         (MonthlyPlans, transaction, "has_left", nothing, "plan-differs"),

@@ -6,13 +6,22 @@ import pytest
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.approval.model import AnswerRequest
+from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
-from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot
+from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, StartPlan
+from deskraft.statemachine.booking.undo.model import RestoreBooking
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
-from deskraft.statemachine.spaces.spaces.model import ChangeConsent, OnAffected, Outage, Policy, ZoneRules
+from deskraft.statemachine.spaces.spaces.model import (
+    ChangeConsent,
+    OnAffected,
+    Outage,
+    Policy,
+    Shortage,
+    ZoneRules,
+)
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
 from scripts.tools.model.builders import FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
@@ -151,3 +160,61 @@ def test_old_charge_keeps_a_retained_date_from_rules_version_8(version: int, day
         world.batch()
     _, charge = world.state.passes.ledger.values()
     assert (charge.booking_id, charge.day) == ("", day)
+
+
+@pytest.mark.parametrize(("version", "shortage"), [(8, None), (9, Shortage("beyond-validity", TODAY - 1))])
+def test_refusal_names_its_reason_from_rules_version_9(version: int, shortage: Shortage | None) -> None:
+    outcome = selling(version, Lot(1, 0, 1 << 50, TODAY - 1)).book()
+    assert (outcome.code, outcome.result.shortage) == ("no-pass", shortage)
+
+
+def on_day(world: Premises, booking_id: str, days: int) -> BookSeat:
+    start = FREE_CELL + days * CELLS_PER_DAY
+    return world.booking(booking_id, "A1", start, grid=world.grid((start, 1)))
+
+
+def paid_from_two_lots(version: int) -> Premises:
+    """Book "first" with an hour that is valid for five days, and "second" with an hour that never expires."""
+    world = world_at(version)
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
+    for lot in Lot(60, 0, 1 << 50, TODAY + 5), Lot(60):
+        assert world.admin(AdjustPasses((Adjustment("grant", ANN._replace(unit="desk_hour"), lot),))).ok
+    for days, booking_id in enumerate(("first", "second"), 1):
+        assert world.do(on_day(world, booking_id, days), session="s-ann").ok
+    return world
+
+
+def valid_until(world: Premises, booking_id: str) -> int:
+    (paid,) = world.state.passes.payments[booking_id].paid
+    return paid.lot.valid_until
+
+
+def move(world: Premises, booking_id: str, days: int) -> None:
+    revision = world.state.bookings.by_id[booking_id].revision
+    assert world.do(MoveBooking(revision, on_day(world, booking_id, days)), session="s-ann").ok
+
+
+@pytest.mark.parametrize(("version", "last_day"), [(8, 0), (9, TODAY + 5)])
+def test_undo_restores_which_pass_paid_from_rules_version_9(version: int, last_day: int) -> None:
+    world = paid_from_two_lots(version)
+    for command in CancelBooking("first"), RestoreBooking(on_day(world, "first", 1)):
+        assert world.do(command, scope="ann", session="s-ann").ok
+    assert valid_until(world, "first") == last_day
+
+
+@pytest.mark.parametrize(("version", "last_day"), [(8, TODAY + 5), (9, 0)])
+def test_pending_move_keeps_a_pass_for_both_dates_from_rules_version_9(version: int, last_day: int) -> None:
+    world = paid_from_two_lots(version)
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True, approval_minutes=60)).ok
+    move(world, "second", 9)
+    assert world.do(CancelBooking("first"), scope="ann", session="s-ann").ok
+    assert valid_until(world, "second") == last_day
+
+
+@pytest.mark.parametrize(("version", "last_day"), [(8, 0), (9, TODAY + 20)])
+def test_moved_booking_changes_to_its_own_month_from_rules_version_9(version: int, last_day: int) -> None:
+    world = paid_from_two_lots(version)
+    plan = StartPlan(ANN._replace(unit="desk_hour"), Lot(60, TODAY + 20, 1 << 50), 1, 0)
+    assert world.admin(replace(plan, pays_for="own-month") if version > 8 else plan).ok
+    move(world, "second", 9)
+    assert valid_until(world, "second") == last_day

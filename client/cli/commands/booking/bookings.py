@@ -65,7 +65,7 @@ def print_each(refused: Refused, asked: list[str], spaces: dict[str, Space]) -> 
 
 def format_refusal(item: Placed | Occurrence | Moved | PreviewedDate) -> str:
     if item.unit and item.limit:
-        return f"{item.code} ({shortfall_text(item.limit, item.left or 0, item.unit, item.renews_on)})"
+        return f"{item.code} ({shortfall_text(item.limit, item.left or 0, item.unit, item.renews_on, item.shortage)})"
     parts = [
         f"{name} {value}" for name, value in (("limit", item.limit), ("left", item.left)) if value is not None
     ]

@@ -6,17 +6,26 @@ import codecs
 from collections.abc import Iterable
 from datetime import datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 from zoneinfo import ZoneInfo
 
 import click
 
 from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.commands.booking import plan_changes
 from deskraft.client.cli.commands.booking.bookings import user_id_of
 from deskraft.client.cli.commands.spaces.policy_options import format_warnings
-from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text
+from deskraft.client.cli.pass_amounts import UNIT_NAMES, amount_text, reason_text
 from deskraft.client.private_files import write_private
-from deskraft.wire.passes import BalanceView, CostView, LedgerLineView, LotView, MonthlyLimitView
+from deskraft.wire.passes import (
+    BalanceView,
+    CostView,
+    LedgerLineView,
+    LotView,
+    MonthlyLimitView,
+    PaysFor,
+    PlanChangeView,
+)
 
 if TYPE_CHECKING:
     from rich.table import Table
@@ -39,7 +48,7 @@ def passes() -> None:
     Examples:
       deskraft passes show
       deskraft passes grant 10 --user ann --valid-until "$(date -I -d '3 months')"
-      deskraft passes grant 40 --user ann --unit desk_hour --repeat monthly
+      deskraft passes grant 40 --user ann --unit desk_hour --repeat monthly --pays-for own-month
       deskraft passes ledger --output ledger.xlsx
     """
 
@@ -87,8 +96,11 @@ def cost(space_id: str, seat: str, date: str, time: str, slots: int) -> None:
     price = context.run(work, hints.advise)
     text = "It needs no pass."
     if price.unit is not None:
-        text = f"It costs {amount_text(price.amount, price.unit)}. You have {price.balance:g}."
-    if price.renews_on:
+        left = f"{price.balance:g}" if price.left is None else f"{price.left:g} for that date"
+        text = f"It costs {amount_text(price.amount, price.unit)}. You have {left}."
+    if reason := reason_text(price.shortage):
+        text += f" {reason.capitalize()}."
+    elif price.renews_on:
         text += f" Your plan renews on {price.renews_on}."
     context.show(price, text)
 
@@ -152,14 +164,19 @@ def _adjustment(name: str, explanation: str) -> None:
         expires: datetime | None,
         valid_until: datetime | None,
         reason: str | None,
+        renews_on: datetime | None = None,
         **grant_options: Any,
     ) -> None:
+        if renews_on is not None:
+            grant_options["renews_on"] = renews_on.date()
         if (login is None) == (group_id is None):
             raise click.UsageError("give --user or --group")
 
         async def work(client: Client) -> LedgerLineView:
             send = client.passes.grant if name == "grant" else client.passes.correct
             holder = await _holder(client, login, group_id)
+            if grant_options.get("repeat") and amount > 0:
+                await plan_changes.confirm(client, unit, amount, holder)
             return await send(
                 amount,
                 unit,
@@ -174,6 +191,14 @@ def _adjustment(name: str, explanation: str) -> None:
         context.show(line, _change_text(login or group_id, line), hint=format_warnings(line.warnings))
 
     if name == "grant":
+        renewal_help = "The plan's first renewal, at most a month ahead. It sets the day of the month."
+        click.option("--renews-on", type=click.DateTime(["%Y-%m-%d"]), metavar="DATE", help=renewal_help)(
+            adjust
+        )
+        kind_help = (
+            "With own-month, each month pays for its own dates. Default: as the replaced plan, or any-date."
+        )
+        click.option("--pays-for", type=click.Choice(get_args(PaysFor)), help=kind_help)(adjust)
         repeat_help = "Grant them again each month. What is unused expires at the renewal."
         click.option("--repeat", type=click.Choice(["monthly"]), help=repeat_help)(adjust)
 
@@ -186,7 +211,7 @@ _adjustment(
     "grant",
     "Grant passes to a person or a group, as staff.\n\n\b\nExamples:\n"
     "  deskraft passes grant 10 --user ann --unit desk_hour\n"
-    "  deskraft passes grant 40 --user ann --unit desk_hour --repeat monthly\n"
+    "  deskraft passes grant 40 --user ann --unit desk_hour --repeat monthly --pays-for own-month\n"
     "  deskraft passes grant 7.5 --group founders --unit room_hour",
 )
 _adjustment(
@@ -199,8 +224,9 @@ _adjustment(
 @_user
 @_group
 @click.option("--unit", type=click.Choice(list(UNIT_NAMES)), required=True, help="The unit of the plan.")
+@click.option("--dry-run", is_flag=True, help="Only list the later bookings that the plan has paid for.")
 @context.writing
-def stop_plan(login: str | None, group_id: str | None, unit: Any) -> None:
+def stop_plan(login: str | None, group_id: str | None, unit: Any, dry_run: bool) -> None:
     """Stop a monthly plan, as staff. The current month's passes stay.
 
     \b
@@ -211,10 +237,19 @@ def stop_plan(login: str | None, group_id: str | None, unit: Any) -> None:
         raise click.UsageError("give --user or --group")
 
     async def work(client: Client) -> LedgerLineView:
-        return await client.passes.stop_plan(unit, **await _holder(client, login, group_id))
+        holder = await _holder(client, login, group_id)
+        await plan_changes.confirm(client, unit, 0, holder)
+        return await client.passes.stop_plan(unit, **holder)
 
+    async def read_preview(client: Client) -> PlanChangeView:
+        return await client.passes.preview_plan_change(unit, **await _holder(client, login, group_id))
+
+    if dry_run:
+        preview = context.run(read_preview, hints.advise)
+        context.show(preview, *plan_changes.describe(preview, unit))
+        return
     line = context.run(work, hints.advise)
-    context.show(line, _change_text(login or group_id, line))
+    context.show(line, _change_text(login or group_id, line), hint=format_warnings(line.warnings))
 
 
 def _change_text(holder: str | None, line: LedgerLineView) -> str:
@@ -285,7 +320,8 @@ def _plan_text(balance: BalanceView) -> str:
     if plan is None:
         return ""
     when = "paused while blocked" if plan.paused else f"renews on {plan.renews_on}"
-    return f"plan of {plan.amount:g} {when}"
+    kind = "own-month plan" if plan.pays_for == "own-month" else "plan"
+    return f"{kind} of {plan.amount:g} {when}"
 
 
 def _limit_text(limit: MonthlyLimitView) -> str:
@@ -297,7 +333,9 @@ def _balances(balances: Iterable[BalanceView]) -> Table:
     table = render.table("Holder", "Balance", "Expires")
     for balance in balances:
         expiring = ", ".join(_ending(lot) for lot in balance.lots if lot.expires_on or lot.valid_until)
-        expiring = "; ".join(filter(None, (expiring, _plan_text(balance))))
+        drawn = f"{balance.drawn_ahead:g} booked in later months" if balance.drawn_ahead else ""
+        not_covered = f"{balance.not_covered:g} not covered" if balance.not_covered else ""
+        expiring = "; ".join(filter(None, (expiring, _plan_text(balance), drawn, not_covered)))
         table.add_row(_whose(balance), amount_text(balance.balance, balance.unit), expiring)
     return table
 

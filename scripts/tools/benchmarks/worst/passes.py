@@ -15,6 +15,7 @@ from deskraft.statemachine.booking.passes.model import (
     AccountKey,
     Adjustment,
     AdjustPasses,
+    Advance,
     Due,
     LedgerLine,
     Lot,
@@ -93,6 +94,15 @@ def _give_due_plan(office: Office, key: AccountKey) -> None:
     office.state.passes.put_account(replace(office.state.passes.accounts[key], plan=plan))
 
 
+def _give_drawn_plan(office: Office, key: AccountKey, amount: int) -> None:
+    """Give an account a due own-month plan, from which one pass has been drawn for each date of a year."""
+    first_day = date_of(0).toordinal()
+    plan = MonthlyPlan(amount, date_of(0).day, 0, first_day, office.now_ms, own_month=True)
+    advances = tuple(Advance(day, 1, SPACE, 1) for day in range(first_day, first_day + 366))
+    account = office.state.passes.accounts.get(key) or PassAccount(key, 1)
+    office.state.passes.put_account(replace(account, plan=plan, advances=advances))
+
+
 @command(AdjustPasses, "for a large group whose members wait")
 def _grant_to_group(office: Office) -> Command:
     _put_waiting_members_in_team(office)
@@ -116,6 +126,12 @@ def _stop_plan(office: Office) -> Command:
 def _renew(office: Office) -> None:
     for user_id in office.people[: office.size.table(10_000)]:
         _give_due_plan(office, AccountKey(user_id, "", "desk_hour"))
+
+
+@timer(LOT_DUE, "plans renew that are booked a year ahead")
+def _renew_drawn(office: Office) -> None:
+    for user_id in office.people[: office.size.table(1_000)]:
+        _give_drawn_plan(office, AccountKey(user_id, "", "desk_hour"), 60)
 
 
 @command(AdjustPasses, "import")
@@ -151,6 +167,24 @@ def _book_hourly_series(office: Office) -> Command:
 @command(CancelSeries, "refunded to many lots", by=REGULAR)
 def _cancel_paid_series(office: Office) -> Command:
     office.prepare(_paid_series(office), REGULAR)
+    return CancelSeries("paid", "", "")
+
+
+def _drawn_series(office: Office) -> Command:
+    series = _paid_series(office, by_hour=True)
+    for group_id in office.state.accounts.groups_of(REGULAR):
+        _give_drawn_plan(office, AccountKey("", group_id, "desk_hour"), 30 * 60)
+    return series
+
+
+@command(BookSeries, "drawn ahead from many groups' plans", by=REGULAR)
+def _book_drawn_series(office: Office) -> Command:
+    return _drawn_series(office)
+
+
+@command(CancelSeries, "returned to many plans' later months", by=REGULAR)
+def _cancel_drawn_series(office: Office) -> Command:
+    office.prepare(_drawn_series(office), REGULAR)
     return CancelSeries("paid", "", "")
 
 
@@ -207,6 +241,7 @@ def _purge_places(office: Office) -> None:
 
 
 read("/api/v1/me/passes", "?limit=200", by=MEMBER)
+read("/api/v1/admin/passes/plan-change", f"?group_id={TEAM.group_id}&unit=day")
 read("/api/v1/bookings/{booking_id}/refund", by=MEMBER)
 read(
     "/api/v1/spaces/{space_id}/cost",

@@ -1,0 +1,92 @@
+"""What staff read before and after they sell, change or stop a monthly plan."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from datetime import date
+from heapq import nsmallest
+
+from msgspec.structs import replace
+
+from deskraft.api.booking.passes.amounts import month_after
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.transport.pacing import paced
+from deskraft.api.core.views.people import person_view
+from deskraft.statemachine.booking.passes import advances, plans
+from deskraft.statemachine.booking.passes.model import (
+    LAST_DATE,
+    AccountKey,
+    LedgerLine,
+    PassAccount,
+    StartPlan,
+    StopPlan,
+)
+from deskraft.statemachine.booking.passes.transaction import Transaction
+from deskraft.statemachine.booking.passes.units import UNITS, in_units
+from deskraft.statemachine.context import ApplyContext
+from deskraft.statemachine.state import State
+from deskraft.wire.passes import DrawnBookingView, PlanChangeView
+from deskraft.wire.spaces import PolicyWarningView
+
+_LISTED = 200
+
+
+def _current(state: State, key: AccountKey, now_ms: int) -> PassAccount:
+    return Transaction(state, ApplyContext(0, now_ms)).open(key)
+
+
+async def preview_change(state: State, key: AccountKey, amount: int, now_ms: int) -> PlanChangeView:
+    """Return the bookings that have drawn on a plan's later months, and what a plan of `amount` would not cover of them."""
+    account = _current(state, key, now_ms)
+    plan = account.plan
+    if plan is None or not advances.between(account, plan.renews_on, LAST_DATE):
+        return PlanChangeView([], 0, 0)
+    promised = advances.promised(state, replace(account, plan=replace(plan, amount=amount)))
+    not_covered = advances.total(account, plan.renews_on, LAST_DATE) - sum(promised.values())
+    drawn: Counter[tuple[int, str, str, str]] = Counter()
+    # Former members of a group, and the receiver of a hand-over, can hold such bookings too.
+    async for payment in paced(list(state.passes.payments.values())):
+        for paid in payment.paid:
+            if paid.lot.drawn and paid.account_number == account.number and paid.day >= plan.renews_on:
+                drawn[paid.day, payment.booking_id, payment.user_id, paid.space_id] += paid.lot.amount
+    items = []
+    for (day, booking_id, user_id, space_id), total in nsmallest(_LISTED, drawn.items()):
+        user = state.accounts.users.get(user_id)
+        person = person_view(user) if user is not None and user.login_key else None
+        local_date = date.fromordinal(day).isoformat()
+        items.append(DrawnBookingView(booking_id, person, space_id, local_date, in_units(key.unit, total)))
+    return PlanChangeView(items, len(drawn), in_units(key.unit, not_covered))
+
+
+def check_renewal_kept(state: State, key: AccountKey, renews_on: date, now_ms: int) -> None:
+    """Raise `ApiError` if the holder's plan renews on another date, because a second plan would ignore `renews_on`."""
+    plan = _current(state, key, now_ms).plan
+    if plan is not None and plan.renews_on != renews_on.toordinal():
+        message = (
+            f"cannot move the running plan's renewal from {date.fromordinal(plan.renews_on)}: "
+            "omit it, or stop that plan first"
+        )
+        raise ApiError("invalid-body", errors=[("/renews_on", message)])
+
+
+def plan_warnings(
+    state: State, command: StartPlan | StopPlan, line: LedgerLine
+) -> Iterator[PolicyWarningView]:
+    """Yield the warnings about a change of a plan that has written this ledger line."""
+    unit = line.key.unit
+    if isinstance(command, StartPlan) and line.kind == "granted":
+        today = plans.date_at(((0, command.utc_offset),), line.at_ms)
+        last_day = date.fromordinal(line.valid_until or line.expires_on)
+        if (month_after(date.fromordinal(today)) - last_day).days > 1:
+            text = (
+                f"The first period ends on {last_day}. It is shorter than a month, but has the full amount."
+            )
+            yield PolicyWarningView("short-first-period", text, "", unit=unit)
+    amount = sum(advances.not_covered(state, _current(state, line.key, line.at_ms)).values())
+    if amount:
+        text = (
+            f"Booked {UNITS[unit].label}s that no plan covers: {in_units(unit, amount)}. "
+            "The bookings stay, and month's end shows them as not covered."
+        )
+        yield PolicyWarningView("not-covered", text, "", unit=unit)

@@ -1,0 +1,43 @@
+"""What staff read before they stop or lower a plan that has paid for later bookings."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from deskraft.client.cli import context, render, terminal
+from deskraft.client.cli.commands.spaces import table_reading
+from deskraft.client.cli.pass_amounts import amount_text
+from deskraft.client.errors import Refused
+
+if TYPE_CHECKING:
+    from deskraft.client._async_client import Client
+    from deskraft.wire.passes import PassUnit, PlanChangeView
+
+
+def describe(preview: PlanChangeView, unit: PassUnit) -> list[str]:
+    """Return the lines that list a plan's later bookings, and say what would not be covered."""
+    if not preview.count:
+        return ["No booking has drawn on a later month of the plan."]
+    lines = ["The plan has paid for these later bookings, which stay:"]
+    for item in preview.items:
+        person = render.person(item.user) if item.user else ""
+        lines.append(
+            f"  {item.date}  {item.space_id}  {person}  {amount_text(item.amount, unit)}  {item.booking_id}"
+        )
+    if preview.count > len(preview.items):
+        lines.append(f"  and {preview.count - len(preview.items)} more")
+    return [*lines, f"Month's end will show {amount_text(preview.not_covered, unit)} as not covered."]
+
+
+async def confirm(client: Client, unit: PassUnit, amount: float, holder: dict[str, Any]) -> None:
+    """Ask in a terminal before a plan's new amount, or 0 for a stop, leaves bookings not covered."""
+    if not table_reading.is_interactive():
+        return
+    try:
+        preview = await client.passes.preview_plan_change(unit, amount, **holder)
+    except Refused:
+        return  # The change reports what is wrong, and an older node has no such plans.
+    if preview.not_covered:
+        for line in describe(preview, unit):
+            terminal.echo(line, err=True)
+        context.confirm("Change the plan?" if amount else "Stop the plan?")
