@@ -20,7 +20,7 @@ from deskraft.statemachine.accounts.security_log.model import Origin
 from deskraft.statemachine.outcomes import Outcome
 from deskraft.statemachine.protocol import Command
 from deskraft.statemachine.state import FrozenState, State
-from deskraft.wire.cluster import ClusterStatus
+from deskraft.wire.cluster import ClusterStatus, ConditionView
 
 if TYPE_CHECKING:
     from deskraft.node.archive.reader import ArchiveReader
@@ -104,6 +104,8 @@ class Statistics(Struct, frozen=True):
     time_ahead_seconds: float = 0.0  # How far log time is ahead of the median of the clocks.
     disagreement: str = ""  # See `Core.disagreement`.
     clock_alarm: str = ""  # See `Core.clock_alarm`.
+    condition: ConditionView | None = None
+    recent_sync_seconds: float | None = None  # See `RecentSyncs.usual_seconds`.
 
 
 class Replica(Protocol):

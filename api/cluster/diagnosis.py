@@ -55,6 +55,8 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         time_ahead_seconds=statistics.time_ahead_seconds,
         disagreement=statistics.disagreement,
         clock_alarm=statistics.clock_alarm,
+        condition=statistics.condition,
+        recent_sync_seconds=statistics.recent_sync_seconds,
         open_files=open_files,
         max_open_files=max_open_files,
         memory_bytes=memory,

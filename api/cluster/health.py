@@ -62,7 +62,8 @@ async def cluster(context: RequestContext, _: None) -> web.Response:
     "/api/v1/cluster/verdict", "Get this node's verdict on the cluster", {200: VerdictView}, access="node"
 )
 async def verdict(context: RequestContext, _: None) -> web.Response:
-    """The verdict rests on the cluster's time, the node's alarms, and the fields that `GET /api/v1/cluster` shows to the caller.
+    """The verdict rests on the cluster's time, the node's alarms, its peers' heartbeats, and the fields that
+    `GET /api/v1/cluster` shows to the caller.
 
     Only the leader knows the other nodes' lag. `deskraft cluster status` applies the same rules to the views of all nodes.
     """

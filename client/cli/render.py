@@ -161,8 +161,11 @@ def bookings_table(bookings: Iterable[Booking], spaces: Mapping[str, Space]) -> 
     return result
 
 
-def nodes_table(views: Sequence[NodeView]) -> Table:
-    """Build a table with one row per node, from each node's own status. The leader is marked."""
+def nodes_table(views: Sequence[NodeView], unseen: Sequence[Member] = ()) -> Table:
+    """Build a table with one row per node, from each node's own status. The leader is marked.
+
+    The nodes `unseen` answer only their peers, so their rows have just the role that the peers report.
+    """
     table = Table(box=None, pad_edge=False, header_style="bold")
     for column in ("Node", "API", "Role", "Term", "Commit", "Applied", "Digest", "Reaches"):
         table.add_column(
@@ -172,22 +175,29 @@ def nodes_table(views: Sequence[NodeView]) -> Table:
     for view in views:
         address = view.server.removeprefix("http://")  # Omit the scheme so that the table fits in 80 columns.
         if view.answer is None:
-            table.add_row(node_at(view.server, members) or "?", address, Text("✗ no answer", style="red"))
+            if node_at(view.server, unseen) is None:
+                table.add_row(node_at(view.server, members) or "?", address, Text("✗ no answer", style="red"))
             continue
         status = view.answer
-        role = Text("★ leader", style="bold green") if status.role == "leader" else Text(f"  {status.role}")
         reaches = [member.id for member in status.members if member.reachable and member.id != status.node_id]
         table.add_row(
             status.node_id,
             address,
-            role,
+            _role_text(status.role),
             str(status.term),
             str(status.commit_index),
             str(status.applied_index),
             status.digest[:DIGEST_CHARACTERS],
             " ".join(reaches) or Text("nobody", style="red"),
         )
+    for member in unseen:
+        address = (member.url or member.api).removeprefix("http://")
+        table.add_row(member.id, address, _role_text(member.role), "", "", "", Text("no answer", style="red"))
     return table
+
+
+def _role_text(role: str | None) -> Text:
+    return Text("★ leader", style="bold green") if role == "leader" else Text(f"  {role or '?'}")
 
 
 def node_at(server: str, members: Iterable[Member]) -> str | None:

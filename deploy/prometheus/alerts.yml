@@ -36,7 +36,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "One more failure stops {{ $labels.job }}: start the nodes that are down, or add nodes"
+          summary: "One more failure can stop {{ $labels.job }}; deskraft cluster status says why"
           runbook: "runbook.md#no-node-may-fail"
       - alert: DeskraftDegraded
         expr: max by (job) (deskraft_cluster_healthy and deskraft_leader == 1) == 0

@@ -86,6 +86,16 @@ class TermNotice(_Message, frozen=True, tag=8):
     term: int
 
 
+class HealthReport(Struct, frozen=True, array_like=True, gc=False):
+    """What a node is able to do, for `node.health`. Elections and commits do not depend on it."""
+
+    hears: tuple[str, ...]  # The peers whose messages arrive.
+    sync_seconds: float | None  # The usual duration of the recent journal syncs, if there were any.
+    serves: bool = True  # False if requests have been failing for seconds although there is a leader.
+    has_time_zones: bool = True  # False if the time zone database lacks the zone of a space.
+    may_grow: bool = True  # See `Core.may_grow`. Only the leader's value has an effect on bookings.
+
+
 class Heartbeat(_Message, frozen=True, tag=9):
     """A periodic status message between all members: term, leadership, wall clock, disk space, and digests.
 
@@ -106,6 +116,7 @@ class Heartbeat(_Message, frozen=True, tag=9):
     disk_low: bool = False
     disk_free_mib: int = 0  # The sender's free disk space.
     sources: tuple[str, ...] = ()  # The members of whose state the sender's is an unconfirmed copy.
+    report: HealthReport | None = None
 
 
 class ReadProbe(_Message, frozen=True, tag=10):
@@ -249,11 +260,13 @@ _decoder = msgspec.msgpack.Decoder(Message)
 def encode(message: Message, version: int = versions.VERSION) -> bytes:
     """Encode a message in the format of the given cluster version.
 
-    `sources` are sent at every version, so that they also protect a cluster whose upgrade is held. Earlier releases ignore
-    additional fields at the end of a message.
+    `sources` and `report` are sent at every version, so that they also protect a cluster whose upgrade is held. Earlier
+    releases ignore additional fields at the end of a message. A heartbeat without a report ends before that field.
     """
     if isinstance(message, Heartbeat | SnapshotOffer) and message.sources:
         version = versions.VERSION
+    if isinstance(message, Heartbeat):
+        version = versions.VERSION if message.report else min(version, versions.SINCE["Heartbeat.report"] - 1)
     return versions.encode(message, version)
 
 

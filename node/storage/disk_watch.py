@@ -7,7 +7,7 @@ leader is replaced much earlier.)
 
 A hung disk goes unnoticed while nothing is written. So an idle leader sends a probe write every PROBE_SECONDS, and holds back
 its heartbeats once the probe has been pending for DOUBT_SECONDS. Without that grace period, a disk that is merely slow would
-cost an idle cluster its leader.
+cost an idle cluster its leader. `node.health.monitor` probes an idle follower's disk in the same way, but less often.
 
 Time during which the event loop was blocked does not count, because no completion could be delivered then.
 """

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
+from deskraft.wire.cluster import ConditionView
+
 
 async def verdict(node, token=None):
     return await (await node.get("/api/v1/cluster/verdict", token)).json()
@@ -32,6 +34,17 @@ async def test_verdict_shows_low_disk_only_to_administrators(node, monkeypatch):
     monkeypatch.setattr(node.replica, "status", lambda: status)
     assert (await verdict(node))["problems"] == []
     assert (await verdict(node, await node.admin()))["problems"] == [{"node_id": "n2", "kind": "disk-low"}]
+
+
+async def test_full_disks_are_unavailable_for_every_caller(node, monkeypatch):
+    statistics = replace(
+        node.replica.statistics(), condition=ConditionView("n1", low_disks=2, disks_full=True)
+    )
+    monkeypatch.setattr(node.replica, "statistics", lambda: statistics)
+    body = await verdict(node)
+    assert (body["state"], body["may_fail"], body["problems"]) == ("unavailable", 0, [])
+    assert (await (await node.get("/api/v1/cluster/diagnosis")).json())["condition"] == body["condition"]
+    assert {"deskraft_cluster_healthy 0", "deskraft_cluster_may_fail 0"} <= set(await metrics(node))
 
 
 async def test_time_ahead_is_in_verdict_diagnosis_and_metrics(node, monkeypatch):

@@ -84,6 +84,11 @@ async def test_alarms_are_shown_although_the_logs_match(cluster: ProcessCluster,
     await page.route("**/api/v1/cluster/verdict", lambda route: route.fulfill(json=verdict))
     await page.evaluate("location.hash = '#/cluster'")
     await expect(page.locator("[data-health=down]")).to_contain_text("have jumped far ahead")
+    verdict.update(clock_alarm="", condition={"low_disks": 2, "disks_full": True})
+    await expect(page.locator("[data-health=down]")).to_contain_text("disk space: 2. The disks are full")
+    problems = [{"node_id": node_id, "kind": "link"} for node_id in ("n2", "n3")]
+    verdict.update(state="degraded", condition=None, problems=problems, voters_up=3, majority=2)
+    await expect(page.locator("[data-health=worn]")).to_contain_text("is broken: n2, n3. The next failure")
     verdict.update(state="inconsistent", clock_alarm="", disagreement="n1 against n2")
     await expect(page.locator("[data-health=down]")).to_contain_text("The nodes disagree")
     await expect(page.locator("[data-copies=differ]")).to_be_visible()

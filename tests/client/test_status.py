@@ -114,3 +114,20 @@ def test_missing_https_is_reported_with_the_right_url(shell, node, command):
     result = shell(*command.split(), "--server", address)
     assert result.exit_code == 3
     assert f"use https://{address}" in result.stderr
+
+
+def test_caller_behind_a_tunnel_sees_each_node_once_and_what_the_cluster_says(shell, node):
+    status = cluster("n2", [free_url().removeprefix("http://") for _ in range(3)])
+    for member, role in zip(status["members"], ("leader", "follower", "follower"), strict=True):
+        member["role"] = role
+    node.on("GET /api/v1/cluster", ok(status))
+    result = shell("cluster", "status", "--check", COLUMNS="200")
+    rows = sorted(line for line in result.stdout.splitlines() if line.startswith("n"))
+    assert [(row[:2], "★ leader" in row) for row in rows] == [("n1", True), ("n2", False), ("n3", False)]
+    assert "The cluster says: Healthy: 3 of 3 nodes; one may fail" in result.stdout
+    assert "cannot reach n1 and n3" in result.stdout
+    assert result.exit_code == 1
+    report = json.loads(shell("cluster", "status", "--json").stdout)
+    assert (len(report["nodes"]), report["may_fail"], report["cluster_says"][:7]) == (3, 1, "Healthy")
+    found = json.loads(shell("cluster", "doctor", "--json").stdout)["findings"]
+    assert {finding["about"] for finding in found} == {"address"}

@@ -10,7 +10,8 @@ import pytest
 from deskraft.client.cli.commands.cluster.verdict import verdict
 from deskraft.client.cli.render import NodeView
 from deskraft.client.doctor import Examined, Node, findings
-from deskraft.client.models import Cluster
+from deskraft.client.models import Cluster, Diagnosis, Verdict
+from deskraft.wire.cluster import ConditionView
 from tests.client.fake import cluster
 
 
@@ -118,10 +119,60 @@ def test_doctor_has_findings_unless_verdict_is_healthy(responses, line):
 
 @pytest.mark.parametrize(
     ("fields", "problem"),
-    [({"match_index": 9}, "is 2,000 entries behind"), ({"disk_low": True}, "is low on disk space")],
+    [
+        ({"match_index": 9}, "one may fail; n3 is 2,000 entries behind"),
+        ({"disk_low": True}, "none may fail; n3 is low on disk space"),
+    ],
 )
 def test_problem_reported_by_leader_degrades_verdict(fields: dict[str, Any], problem: str) -> None:
     members = cluster("n1", ["n1", "n2", "n3"])["members"]
     members[2] |= fields
     responses = views(3, n1={"members": members, "commit_index": 2009, "applied_index": 2009})
-    assert str(verdict(responses)) == f"Degraded: 3 of 3 nodes; one may fail; n3 {problem}"
+    assert str(verdict(responses)) == f"Degraded: 3 of 3 nodes; {problem}"
+
+
+def own_verdict(node_id: str, **faults: Any) -> Verdict:
+    return Verdict("unknown", 0, "", condition=ConditionView(node_id, **faults))
+
+
+NO_LINK = "n2 has no working link to n3; n3 has no working link to n2"
+NO_ZONE = "lacks the time zone of a space"
+
+
+@pytest.mark.parametrize(
+    ("size", "faults", "state", "text"),
+    [
+        (3, {"broken_links": [["n2", "n3"]]}, "degraded", f"none may fail; {NO_LINK}"),
+        (5, {"broken_links": [["n2", "n3"]]}, "degraded", f"one may fail; {NO_LINK}"),
+        (3, {"broken_links": [["n1", "n3"]]}, "degraded", "none may fail; n3 is cut off from the leader"),
+        (3, {"not_serving": ["n2"]}, "degraded", "none may fail; n2 runs but fails requests"),
+        (3, {"not_serving": ["n1", "n2", "n3"]}, "unavailable", "requests fail on every node"),
+        (3, {"wrong_clocks": ["n2"]}, "degraded", "one may fail; n2 has a wrong clock"),
+        (3, {"lacking_time_zones": ["n2"]}, "degraded", f"one may fail; n2 {NO_ZONE}"),
+        (3, {"lacking_time_zones": ["n2", "n3"]}, "degraded", f"none may fail; n2 {NO_ZONE}"),
+        (5, {"low_disks": 1}, "degraded", "one may fail; a node is low on disk space"),
+        (3, {"low_disks": 2, "disks_full": True}, "unavailable", "the disks are full"),
+    ],
+)
+def test_half_failure_is_in_the_verdict_and_is_a_fault_for_the_doctor(size, faults, state, text):
+    responses, own = views(size), own_verdict("n1", **faults)
+    result = verdict(responses, [own])
+    assert (result.state, text in result.summary) == (state, True), result.summary
+    faultless = Diagnosis(
+        "n1", 0, 9, 65_536, 9, 1 << 40, 9, 0, 0, "", [], [], 1, [], "", condition=own.condition
+    )
+    found = findings(Examined({"n1": Node("n1", responses[0].answer, faultless)}))
+    assert found[0].level == "fault"
+    assert any(finding.about == "spare" for finding in found) == ("none may fail" in text)
+
+
+def test_recovered_node_is_healthy_before_its_next_heartbeat():
+    assert verdict(views(3), [own_verdict("n1", not_serving=["n2"]), own_verdict("n2")]).state == "healthy"
+
+
+def test_broken_link_of_a_node_without_a_condition_is_read_from_its_status():
+    members = cluster("n2", ["n1", "n2", "n3"])["members"]
+    members[2]["reachable"] = False
+    assert (
+        str(verdict(views(3, n2={"members": members}))) == f"Degraded: 3 of 3 nodes; none may fail; {NO_LINK}"
+    )

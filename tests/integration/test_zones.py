@@ -185,6 +185,12 @@ async def test_node_missing_time_zone_of_space_returns_503_until_tzdata_is_updat
     found = await arena.send(ann, f"/api/v1/bookings/{booking_id}/cancel", {}, via=n1, key=key)
     assert (found.status, found.body["status"]) == (200, "cancelled")
     await arena.cluster.wait_until_equal()
+
+    async def verdict_names_n3() -> bool:
+        verdict = (await ann.get(n1, "/api/v1/cluster/verdict")).body
+        return verdict["problems"] == [{"node_id": "n3", "kind": "time-zone"}]
+
+    await arena.cluster.wait_until(verdict_names_n3, 10, "the verdict does not name n3")
     put_zone(Path(n3.environment["PYTHONTZPATH"]), NEW_ZONE, "Asia/Kathmandu")
     assert await n3.terminate() == 0
     n3.start()

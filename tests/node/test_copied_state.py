@@ -147,9 +147,10 @@ def test_copies_of_one_source_are_confirmed_when_all_members_agree(monkeypatch):
 
 
 @pytest.mark.parametrize("version", [1, 7, 8])
-def test_sources_are_sent_at_every_cluster_version(version):
+def test_sources_and_health_report_are_sent_at_every_cluster_version(version):
     for message in (
         m.Heartbeat(1, False, 0, 0, 0, b"", sources=("n1",)),
+        m.Heartbeat(1, False, 0, 0, 0, b"", report=m.HealthReport(("n1",), 0.1)),
         m.SnapshotOffer(1, "", 0, 0, ("n1",)),
     ):
         assert m.decode(m.encode(message, version)) == message

@@ -27,6 +27,9 @@ export function verdictText(verdict) {
     const ids = verdict.problems.filter((problem) => problem.kind === kind).map((problem) => problem.node_id);
     return translate(`cluster.problem.${kind}`, { who: ids.join(", ") });
   });
+  // Only administrators see which disks are low.
+  if (verdict.condition?.low_disks && !kinds.has("disk-low"))
+    sentences.push(translate("cluster.lowDisks", { number: verdict.condition.low_disks }));
   if (verdict.time_ahead_seconds)
     sentences.push(translate("cluster.timeAhead", { gap: durationName(verdict.time_ahead_seconds) }));
   return [...sentences, toleranceText(verdict)].join(" ");
@@ -36,8 +39,11 @@ function toleranceText(verdict) {
   if (verdict.clock_alarm) return translate("cluster.clockJumpHint");
   if (verdict.state === "uncertain") return translate("cluster.uncertainHint");
   if (verdict.voters_up < verdict.majority) return translate("cluster.downHint", { count: verdict.majority });
-  if (verdict.state === "unavailable") return translate("cluster.electing");
+  if (verdict.condition?.disks_full) return translate("cluster.disksFullHint");
+  if (verdict.state === "unavailable")
+    return translate(verdict.condition?.not_serving.length ? "cluster.failingHint" : "cluster.electing");
   if (verdict.may_fail) return translate("cluster.wellHint", { count: verdict.may_fail });
+  if (verdict.voters_up > verdict.majority) return translate("cluster.halfWorkingHint");
   return translate(verdict.problems.length ? "cluster.edgeHint" : "cluster.noSpareHint");
 }
 

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 import click
@@ -16,11 +16,11 @@ from rich.live import Live
 from rich.text import Text
 
 from deskraft.client.cli import context, render, terminal
-from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, strays, verdict
+from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, one_per_node, strays, verdict
 from deskraft.client.doctor import spare_advice
 from deskraft.client.errors import NoNodeAnswers
 from deskraft.client.models import Cluster, Verdict
-from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, conflicts, time_ahead_text
+from deskraft.wire.verdict import TIME_AHEAD_REMEDY, Survey, conflicts, time_ahead_text, verdict_of
 
 if TYPE_CHECKING:
     from deskraft.client._async_client import Client
@@ -33,6 +33,12 @@ class Report(NamedTuple):
 
     views: list[render.NodeView]
     verdict: Verdict
+    own_verdicts: Sequence[Verdict] = ()
+
+    @property
+    def inside_verdict(self) -> Verdict:
+        """The verdict without regard to which nodes this command can reach."""
+        return verdict_of(render.statuses(self.views), self.own_verdicts, asked_all=False)
 
     def as_json(self) -> dict[str, object]:
         """Return the document that `--json` prints."""
@@ -44,7 +50,12 @@ class Report(NamedTuple):
             warnings.append(self.verdict.clock_alarm)
         if gap_seconds := self.verdict.time_ahead_seconds:
             warnings.append(f"{time_ahead_text(gap_seconds)}. {TIME_AHEAD_REMEDY}")
-        return {"nodes": self.views, "warnings": warnings, **msgspec.structs.asdict(self.verdict)}
+        return {
+            "nodes": one_per_node(self.views),
+            "warnings": warnings,
+            **msgspec.structs.asdict(self.verdict),
+            "cluster_says": self.inside_verdict.summary,
+        }
 
     def picture(self) -> Group:
         """Return the verdict, the table of nodes and the notes below it."""
@@ -52,9 +63,15 @@ class Report(NamedTuple):
         nodes = [view for view in self.views if view not in outsiders]
         notes = [Text(failure, style="dim") for failure in render.failures(nodes)]
         notes += [Text(f"WARNING: {warning}", style="bold red") for warning in render.warnings(nodes)]
+        unseen = []
         if statuses := render.statuses(nodes):
-            survey = Survey(statuses)
+            survey = Survey(statuses, self.own_verdicts)
+            unseen = [member for member in survey.members if member.id in survey.up - survey.statuses.keys()]
             notes = [*map(Text, render.versions(survey.newest)), *notes]
+            if unseen:
+                names = " and ".join(member.id for member in unseen)
+                notes.append(Text(f"The cluster says: {self.inside_verdict}"))
+                notes.append(Text(f"This machine cannot reach {names}."))
             if self.verdict.state != "healthy":
                 notes.append(Text(self._next_step(survey)))
         if outsiders:
@@ -62,12 +79,14 @@ class Report(NamedTuple):
             advice = f"Unless that is your proxy, update {context.SERVER_ENV} or --server."
             notes.append(Text(f"No answer from {urls}. {advice}", style="dim"))
         headline = Text(self.verdict.summary, style=_STYLES.get(self.verdict.state, "bold red"))
-        return Group(headline, render.nodes_table(nodes), *notes)
+        return Group(headline, render.nodes_table(one_per_node(nodes), unseen), *notes)
 
     def _next_step(self, survey: Survey) -> str:
         if self.verdict.time_ahead_seconds:
             return TIME_AHEAD_REMEDY
-        if self.verdict.state == "degraded" and not self.verdict.problems:
+        if self.inside_verdict.state == "healthy":
+            return "What to do: open the nodes' API ports to this machine, or run the command on a node"
+        if self.verdict.state == "degraded" and not (self.verdict.problems or survey.low_disks):
             return spare_advice(survey)
         return f"What to do: deskraft cluster doctor{context.server_option()}"
 
@@ -88,8 +107,8 @@ def status(check: bool, watch: bool, interval: float) -> None:
 
     The first line is the verdict: Healthy, Degraded (a node has a problem, no node may fail, or the cluster's time is ahead),
     Unavailable (nothing can be booked) or Inconsistent (nodes contradict each other). It also says how many more nodes may
-    fail. Only administrators see whether a node that is down votes; for other users the verdict assumes that it does, or is
-    Uncertain.
+    fail, whichever they are, while the others still book. Only administrators see whether a node that is down votes; for
+    other users the verdict assumes that it does, or is Uncertain.
 
     --json has the verdict as state and may_fail. If no node answers, the state is unknown and the exit status 3. Otherwise
     the exit status is 0, except with --check.
@@ -121,7 +140,8 @@ async def _report(client: Client) -> Report:
         # This renews the session, so that an administrator's verdict includes votes and disks.
         await client.cluster()
         views = await ask_all(client)
-    return Report(views, verdict(views, await ask_verdicts(client, views)))
+    own_verdicts = await ask_verdicts(client, views)
+    return Report(views, verdict(views, own_verdicts), own_verdicts)
 
 
 def _watch(interval: float) -> None:

@@ -54,6 +54,14 @@ def strays(views: Sequence[NodeView]) -> list[NodeView]:
     return [view for view in views if view.answer is None and node_at(view.server, members) is None]
 
 
+def one_per_node(views: Sequence[NodeView]) -> list[NodeView]:
+    """Drop the silent address of a node that has answered at another, such as a tunnel's or a proxy's."""
+    answered = [
+        member for status in statuses(views) for member in status.members if member.id == status.node_id
+    ]
+    return [view for view in views if view.answer is not None or node_at(view.server, answered) is None]
+
+
 async def ask_verdicts(client: Client, views: Sequence[NodeView]) -> list[Verdict]:
     """Return the own verdicts of the nodes that responded, which carry their alarms."""
 

@@ -1,0 +1,122 @@
+"""Finds the nodes that half work. Does no I/O of its own, so the simulator runs it too.
+
+Each node puts a `HealthReport` into its heartbeats, so every node can describe the whole cluster without sending a request. A
+node before 0.9.0 sends no report, and nothing is held against it. A broken link or a failing node counts only after
+LASTING_CHECKS, so that load, an election or a restart raises no alarm. It stops counting as soon as it works again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+
+from deskraft.node.health.lasting import Lasting
+from deskraft.node.health.recent_syncs import RecentSyncs
+from deskraft.node.health.slow_leader import SlowLeader
+from deskraft.node.pipeline import Pipeline
+from deskraft.node.raft.core import LINK_SILENCE_SECONDS
+from deskraft.node.raft.messages import HealthReport
+from deskraft.statemachine.spaces.spaces.rules import rules_of
+from deskraft.timezone_data import knows_timezone
+from deskraft.wire.cluster import ConditionView
+
+CHECK_SECONDS = 1.0  # Interval of a node's health checks.
+LASTING_CHECKS = 3  # A fault enters the verdict after this many health checks.
+# An idle follower's disk is probed after this long. Otherwise a slow or hung disk would show only when it is needed.
+FOLLOWER_PROBE_SECONDS = 1.5
+# A node with slower syncs counts as failing: a majority that needs its disk misses requests' deadlines, or loses its leader.
+USABLE_SYNC_SECONDS = 0.5
+
+
+class HealthMonitor:
+    """One node's health checks. `reads_work` returns whether the node currently answers linearizable reads."""
+
+    def __init__(
+        self, pipeline: Pipeline, reads_work: Callable[[], bool], note: Callable[[str], None]
+    ) -> None:
+        self._pipeline = pipeline
+        self._reads_work = reads_work
+        self.syncs = RecentSyncs()
+        self._slow_leader = SlowLeader(self.syncs, note)
+        self._failing = Lasting(LASTING_CHECKS)
+        self._broken = Lasting(LASTING_CHECKS)
+        self._known_zones: set[str] = set()
+        self._has_time_zones = True
+        pipeline.core.set_reporter(self._own_report)
+
+    def check(self, now: float, sync_count: int, sync_seconds: float) -> None:
+        """Run the checks; call this every CHECK_SECONDS, with the journal's totals since the start."""
+        core = self._pipeline.core
+        self.syncs.record(sync_count, sync_seconds)
+        if core.state.bootstrapped:
+            self._pipeline.probe_idle_disk(FOLLOWER_PROBE_SECONDS)
+        # Without a leader, requests fail on a faultless node too.
+        is_led = core.guard.leading or core.elections.hears_leader(now, LINK_SILENCE_SECONDS)
+        self._failing.record([core.node_id] if is_led and not self._serves() else [])
+        self._check_time_zones()
+        reports = self._reports()
+        self._broken.record(_silent_links(reports))
+        self._slow_leader.check(core, reports, now)
+
+    def condition(self) -> ConditionView:
+        """Return the faults that this node currently observes in the cluster."""
+        core = self._pipeline.core
+        reports = self._reports()
+        peer_ids = list(filter(core.reachable, core.others))
+        wrong_clocks = list(filter(core.clock.peer_is_outlier, peer_ids))
+        if core.clock.is_outlier():
+            wrong_clocks.append(core.node_id)
+        voter_ids = filter(core.counts, [core.node_id, *peer_ids])
+        leader_report = reports.get(core.leader_id or "", reports[core.node_id])
+        return ConditionView(
+            node_id=core.node_id,
+            broken_links=sorted(list(link) for link in _silent_links(reports) if link in self._broken),
+            not_serving=sorted(node_id for node_id, report in reports.items() if not report.serves),
+            lacking_time_zones=sorted(
+                node_id for node_id, report in reports.items() if not report.has_time_zones
+            ),
+            wrong_clocks=sorted(wrong_clocks),
+            low_disks=sum(map(core.reserves.low, voter_ids)),
+            disks_full=not leader_report.may_grow,
+        )
+
+    def _serves(self) -> bool:
+        return self._reads_work() and (self.syncs.usual_seconds or 0.0) < USABLE_SYNC_SECONDS
+
+    def _check_time_zones(self) -> None:
+        state = self._pipeline.core.state
+        new_zones = {
+            space.timezone
+            for space in state.spaces.by_id.values()
+            if space.timezone not in self._known_zones and not rules_of(state, space.id).retired
+        }
+        self._known_zones.update(filter(knows_timezone, new_zones))
+        self._has_time_zones = new_zones <= self._known_zones
+
+    def _own_report(self) -> HealthReport:
+        core = self._pipeline.core
+        return HealthReport(
+            hears=tuple(filter(core.reachable, core.others)),
+            sync_seconds=self.syncs.usual_seconds,
+            serves=core.node_id not in self._failing or self._serves(),
+            has_time_zones=self._has_time_zones,
+            may_grow=core.may_grow(),
+        )
+
+    def _reports(self) -> dict[str, HealthReport]:
+        """Return the reports of this node and of its reachable peers, by node id."""
+        core = self._pipeline.core
+        reports = {core.node_id: self._own_report()}
+        for peer_id in reports[core.node_id].hears:
+            if report := core.peer_reports.get(peer_id):
+                reports[peer_id] = report
+        return reports
+
+
+def _silent_links(reports: Mapping[str, HealthReport]) -> set[tuple[str, ...]]:
+    """Return the sorted pairs of running nodes of which at least one does not receive the other's messages."""
+    running = set(reports).union(*(report.hears for report in reports.values()))
+    return {
+        tuple(sorted((node_id, other_id)))
+        for node_id, report in reports.items()
+        for other_id in running - {node_id, *report.hears}
+    }
