@@ -85,6 +85,7 @@ class ProxiedWire:
         self._holds = 0
         self._tasks: set[asyncio.Task[None]] = set()
         self._writers: set[asyncio.StreamWriter] = set()
+        self._forgotten: set[asyncio.StreamWriter] = set()
         self._server: asyncio.Server | None = None
 
     async def open(self) -> None:
@@ -116,6 +117,10 @@ class ProxiedWire:
         for writer in list(self._writers):
             writer.transport.abort()
 
+    def forget_connections(self) -> None:
+        """Drop all later bytes of the open connections, and their closing, as a firewall does. New connections work."""
+        self._forgotten = set(self._writers)
+
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._writers.add(writer)
         await self._whole.wait()
@@ -135,6 +140,8 @@ class ProxiedWire:
         clock, pace = asyncio.get_running_loop().time, Pace()
         try:
             while data := await source.read(CHUNK_BYTES):
+                if sink in self._forgotten:
+                    continue
                 weather = self.weather
                 if weather.delay_seconds:
                     await asyncio.sleep(weather.delay_seconds)
@@ -146,10 +153,12 @@ class ProxiedWire:
                 sink.write(data)
                 await sink.drain()
         except OSError:
-            sink.transport.abort()  # Propagate the reset to the other side.
+            if sink not in self._forgotten:
+                sink.transport.abort()  # Propagate the reset to the other side.
         finally:
-            sink.close()
-            self._writers.discard(sink)
+            if sink not in self._forgotten:
+                sink.close()
+                self._writers.discard(sink)
 
 
 class Network:

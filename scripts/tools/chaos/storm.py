@@ -205,7 +205,7 @@ async def run(plan: Plan, folder: Path) -> Outcome:
     connector = aiohttp.TCPConnector(limit=0)
     ids = [f"n{number + 1}" for number in range(plan.members)]
     async with contextlib.AsyncExitStack() as stack:
-        stage = stack.enter_context(stage_for(folder, ids, plan.faults))
+        stage = stack.enter_context(stage_for(folder, ids, [FAULTS[name] for name in plan.faults]))
         session = await stack.enter_async_context(aiohttp.ClientSession(connector=connector))
         cluster, network = await stack.enter_async_context(_cluster_of(plan, ids, folder, stage, receiver))
         at = Field(

@@ -264,6 +264,10 @@ class SimNode(VirtualMember):
         if self.pipeline is not None:  # Otherwise an earlier error has already stopped the member.
             self.pipeline.fail(error)
 
+    def _call_seconds(self) -> float:
+        slow = self._timeline.now < self.slow_until
+        return self.world.rng.uniform(0.05, 0.6) if slow else self.world.rng.uniform(0.0001, 0.003)
+
     def _call(
         self,
         call: Callable[[], T],
@@ -273,8 +277,7 @@ class SimNode(VirtualMember):
     ) -> None:
         """Run a disk call on a simulated thread after a random delay. The call may hang forever, and the process may crash meanwhile."""
         self._under_way.append(call)
-        slow = self._timeline.now < self.slow_until
-        delay = self.world.rng.uniform(0.05, 0.6) if slow else self.world.rng.uniform(0.0001, 0.003)
+        delay = self._call_seconds()
 
         def finish() -> None:
             if self.hangs or (self.loses_calls and call is not self._chunk):

@@ -13,6 +13,7 @@ The simulator's modules:
 - `disk` and `failpoints`: lossy disks, and crashes at named disk calls;
 - `member`: the simulated driver around one member's production core;
 - `driven_member`: a member with idle ticks, keepalives, the batching delay, and an `apply` that takes time;
+- `monitored`: members that also run the health checks, for the tests of the verdict;
 - `archive`: bookings that are archived within seconds, and reads that span the state and the archive;
 - `scarcity`: disks that are all nearly full for a while;
 - `life`: operators who change the membership;
@@ -200,9 +201,13 @@ class World:
         """Return a hash of the run so far, which is equal for identical runs."""
         return self.trace.hash
 
+    def make_node(self, node_id: str) -> SimNode:
+        """Create the kind of node that the settings ask for."""
+        return (DrivenNode if self.settings.driven else SimNode)(self, node_id)
+
     def add_member(self, node_id: str) -> SimNode:
         """Create a member with an empty disk and its network links, without starting it."""
-        node = self.nodes[node_id] = (DrivenNode if self.settings.driven else SimNode)(self, node_id)
+        node = self.nodes[node_id] = self.make_node(node_id)
         node.disk.free_for_now_bytes = self.scarcity.free_bytes
         self.network.add_member(node_id)
         return node

@@ -206,9 +206,9 @@ def unsupported(names: Iterable[str]) -> dict[str, str]:
     return {name: reason for name in names if (reason := FAULTS[name].missing())}
 
 
-def stage_for(folder: Path, members: list[str], names: tuple[str, ...]) -> AbstractContextManager[Stage]:
-    """Return a context manager that sets up the fake clocks, small disks, descriptor limits and host names that the named faults need."""
-    needs = {FAULTS[name].missing for name in names}
+def stage_for(folder: Path, members: list[str], kinds: Iterable[Kind]) -> AbstractContextManager[Stage]:
+    """Return a context manager that sets up the fake clocks, small disks, descriptor limits and host names that these faults need."""
+    needs = {kind.missing for kind in kinds}
     return staged(
         folder,
         members,

@@ -1,0 +1,152 @@
+"""Checks the verdict on real processes: under one lasting fault, kill as many nodes as may fail, and book.
+
+Each node has its turn. The faulty node comes last, because its restart ends most faults.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import os
+import random
+import signal
+import tempfile
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from pathlib import Path
+
+from deskraft.client._async_client import Client
+from deskraft.client.cli.commands.cluster.verdict import ask_all, ask_verdicts, verdict
+from deskraft.client.models import Verdict
+from scripts.tools.chaos.faults import Field, Kind, stage_for
+from scripts.tools.chaos.faults.lasting import LASTING
+from scripts.tools.chaos.faults.stage import FaultSetupError, keep_mounts_to_ourselves
+from scripts.tools.chaos.namespace_network import live_apart, spaces_for
+from scripts.tools.chaos.proxy_network import on_wires
+from scripts.tools.cluster.cluster import NodeProcess, ProcessCluster, running_cluster, with_constants
+from scripts.tools.cluster.raw import Raw, slot
+
+FAULT_SECONDS = 3600.0  # Longer than any run.
+SETTLE_SECONDS = 10.0  # The time within which docs/operating/monitoring.md promises a fault in the verdict.
+REJOIN_SECONDS = 4.0  # The time for the verdict to settle after a restart.
+BOOKING_SECONDS = 15.0
+# A dead node's free space counts for a minute, which would hide a low disk from the booking after the kill.
+RESERVE_SECONDS = 2.0
+
+
+class _Aimed(Field):
+    """A field whose first victim is the leader or a follower, as `at_leader` says."""
+
+    at_leader = False
+
+    def victim(self, *, leader: bool | None = None) -> NodeProcess:
+        return super().victim(leader=leader if self.struck else self.at_leader)
+
+
+@asynccontextmanager
+async def _field(kind: Kind, size: int, folder: Path, rng: random.Random) -> AsyncIterator[_Aimed]:
+    ids = [f"n{number + 1}" for number in range(size)]
+    program = with_constants({"deskraft.node.raft.disk_reserves.WORD_SECONDS": RESERVE_SECONDS})
+    with stage_for(folder, ids, [kind]) as stage:
+        start = partial(running_cluster, folder, size, environment_of=stage.environment_of, program=program)
+        aimed = partial(_Aimed, rng=rng, stage=stage, one_at_a_time=True)
+        if kind.network == "namespaces":
+            with spaces_for(ids) as spaces:
+                async with start(
+                    under_of=lambda node_id: spaces.of[node_id].enter, hosts=spaces.hosts
+                ) as cluster:
+                    yield aimed(cluster, spaces.network(cluster))
+        else:
+            async with (
+                start(under_of=lambda _: stage.under) as cluster,
+                on_wires(cluster, stage.names) as network,
+            ):
+                yield aimed(cluster, network)
+
+
+async def check(name: str, size: int, folder: Path, *, at_leader: bool, seed: int = 0) -> list[Verdict]:
+    """Run the check, and return the verdicts that it acted on. Raises TimeoutError if the survivors cannot book."""
+    kind = LASTING[name]
+    async with _field(kind, size, folder, random.Random(seed)) as at:
+        at.at_leader = at_leader
+        at.events = {name: kind.event}
+        user = await Raw(at.cluster.session).sign_in(list(at.cluster), "ada", rng=at.rng)
+        at.leader = (await at.cluster.wait_for_leader()).id
+        fault = asyncio.ensure_future(kind.strike(at, FAULT_SECONDS))
+        try:
+            await asyncio.sleep(SETTLE_SECONDS)
+            if fault.done():
+                raise FaultSetupError(f"{name} did not last") from fault.exception()
+            return await _try_each_node(at, user)
+        finally:
+            # The cluster is discarded, so the second cancellation cuts the fault's repair short.
+            while fault.cancel():
+                await asyncio.wait([fault], timeout=1)
+            await asyncio.gather(fault, return_exceptions=True)
+
+
+async def _try_each_node(at: Field, user: Raw) -> list[Verdict]:
+    faulty_ids = at.struck[0].members
+    nodes = sorted(at.cluster, key=lambda node: (node.id in faulty_ids, node.id != at.leader))
+    day = f"{datetime.now(UTC) + timedelta(days=7):%Y-%m-%d}"
+    verdicts = []
+    for turn, node in enumerate(nodes):
+        promise = await _verdict(at.cluster)
+        verdicts.append(promise)
+        lost = [node, *(other for other in nodes if other is not node)][: promise.may_fail]
+        at.say(f"{promise}. Killed: {', '.join(other.id for other in lost) or 'none'}")
+        for other in lost:
+            # A process cannot exit while a tracer holds its disk call, so nothing waits for the exit here.
+            if other.alive:
+                os.kill(other.pid, signal.SIGKILL)
+        await asyncio.sleep(RESERVE_SECONDS if at.stage.disks else 0)
+        survivors = [other for other in nodes if other not in lost]
+        response = await user.post_with_retries(
+            survivors,
+            "/api/v1/bookings",
+            slot(day, 10 + turn),
+            f"turn-{turn}",
+            rng=at.rng,
+            timeout_seconds=BOOKING_SECONDS,
+        )
+        assert response.status == 201, response
+        if not lost or node is nodes[-1]:
+            break
+        for other in lost:
+            await other.wait_for_exit()
+            other.start()
+            await at.cluster.wait_for_status(other)
+        await asyncio.sleep(REJOIN_SECONDS)
+    return verdicts
+
+
+async def _verdict(cluster: ProcessCluster) -> Verdict:
+    """Return the verdict of `deskraft cluster status` without a log-in."""
+    async with Client(cluster.urls) as client:
+        views = await ask_all(client)
+        return verdict(views, await ask_verdicts(client, views))
+
+
+def main() -> None:
+    """Run one check. It needs a process of its own, because some faults need private mounts or a private network."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("fault", choices=LASTING)
+    parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
+    parser.add_argument(
+        "--seed", type=int, default=0, help="an odd seed strikes the leader, an even one a follower"
+    )
+    args = parser.parse_args()
+    if LASTING[args.fault].network == "namespaces":
+        live_apart()
+    keep_mounts_to_ourselves()
+    with tempfile.TemporaryDirectory(prefix="deskraft-chaos-") as folder:
+        asyncio.run(
+            check(args.fault, args.nodes, Path(folder), at_leader=bool(args.seed % 2), seed=args.seed)
+        )
+    print("OK: the others booked after every loss that the verdict allowed")
+
+
+if __name__ == "__main__":
+    main()

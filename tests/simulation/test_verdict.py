@@ -1,0 +1,168 @@
+"""Checks the verdict by acting on it: under a lasting fault, any `may_fail` nodes are killed, and the others must book."""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import combinations
+
+import pytest
+
+from deskraft.node.health import monitor
+from deskraft.node.raft import disk_reserves
+from deskraft.wire.survey import Survey
+from scripts.tools.simulator.monitored import MonitoredWorld
+from scripts.tools.simulator.settings import Settings
+
+FOR_EVER = 1e6
+SETTLE_SECONDS = 14
+RECOVERY_SECONDS = 4
+
+
+@pytest.fixture(autouse=True)
+def dead_nodes_lose_their_reserve_soon(monkeypatch):
+    """A dead node's free space counts for a minute, which would hide a low disk from the booking after the kill."""
+    monkeypatch.setattr(disk_reserves, "WORD_SECONDS", RECOVERY_SECONDS - 1)
+
+
+def cut(world, node, *, inbound=True, outbound=True, one_peer=False):
+    others = [other for other in [*world.followers, world.leader] if other is not node]
+    for other in others[:1] if one_peer else others:
+        if inbound:
+            world.network.links[other.node_id, node.node_id].cut_until = FOR_EVER
+        if outbound:
+            world.network.links[node.node_id, other.node_id].cut_until = FOR_EVER
+
+
+def throttle(world, node):
+    for ends, link in world.network.links.items():
+        if node.node_id in ends:
+            link.slow_until, link.bytes_per_second = FOR_EVER, 30_000
+
+
+def low_disk(world, node):
+    node.disk.free_for_now_bytes = 8 * world.settings.segment_bytes
+
+
+def setting(name, value):
+    return lambda _, node: setattr(node, name, value)
+
+
+# The fault, the state that it causes, and how many of the spare nodes it costs.
+FAULTS = {
+    "none": (lambda *_: None, "healthy", 0),
+    "killed": (lambda _, node: node.crash(), "degraded", 1),
+    "unpowered": (lambda _, node: node.crash(silent=True), "degraded", 1),
+    "frozen": (setting("paused_until", FOR_EVER), "degraded", 1),
+    "isolated": (cut, "degraded", 1),
+    "deaf": (partial(cut, outbound=False), "degraded", 1),
+    "mute": (partial(cut, inbound=False), "degraded", 1),
+    "one-link": (partial(cut, one_peer=True), "degraded", 1),
+    "one-link-in": (partial(cut, one_peer=True, outbound=False), "degraded", 1),
+    "one-link-out": (partial(cut, one_peer=True, inbound=False), "degraded", 1),
+    "slow-links": (throttle, "healthy", 0),
+    "clock-ahead": (setting("skew_ms", 3 * 3_600_000), "degraded", 0),
+    "clock-behind": (setting("skew_ms", -3 * 3_600_000), "degraded", 0),
+    "slow-disk": (setting("disk_seconds", 0.15), "healthy", 0),
+    "barely-usable-disk": (setting("disk_seconds", 0.95 * monitor.USABLE_SYNC_SECONDS), "healthy", 0),
+    "unusable-disk": (setting("disk_seconds", 1.4), "degraded", 1),
+    "hung-disk": (setting("hangs", True), "degraded", 1),
+    "failing-disk": (lambda _, node: setattr(node.disk, "failing", True), "degraded", 1),
+    "low-disk": (low_disk, "degraded", 1),
+}
+
+
+def settled(fault, members, victim):
+    """Return an idle cluster that has had the fault for a while. Victim 0 is the leader."""
+    world = MonitoredWorld.founded(members)
+    FAULTS[fault][0](world, [world.leader, *world.followers][victim])
+    world.wait(SETTLE_SECONDS)
+    return world
+
+
+def fatal_losses(fault, members, victim, count):
+    """Yield each set of `count` nodes without which nothing can be booked."""
+    for lost in combinations(range(members), count):
+        world = settled(fault, members, victim)
+        for number in lost:
+            world.monitored[number].crash()
+        world.wait(RECOVERY_SECONDS)
+        if not any(map(world.book, world.running)):
+            yield lost
+
+
+ALSO_IN_CI = {("one-link", 5, 1), ("deaf", 3, 0), ("clock-ahead", 3, 0)}
+
+
+def cases():
+    for fault in FAULTS:
+        for members in (3, 5):
+            for victim in range(members):
+                is_in_ci = (members, victim) == (3, 1) or (fault, members, victim) in ALSO_IN_CI
+                yield pytest.param(
+                    fault, members, victim, marks=pytest.mark.system if is_in_ci else pytest.mark.nightly
+                )
+
+
+@pytest.mark.parametrize(("fault", "members", "victim"), list(cases()))
+def test_others_book_after_any_loss_that_the_verdict_allows(fault, members, victim):
+    _, state, cost = FAULTS[fault]
+    world = settled(fault, members, victim)
+    for _ in range(10):
+        for verdict in (world.verdict(), world.leader.verdict()):
+            assert (verdict.state, verdict.may_fail) == (state, members // 2 - cost), verdict.summary
+        world.wait(0.3)
+    assert list(fatal_losses(fault, members, victim, verdict.may_fail)) == []
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("fault", ["one-link", "deaf", "low-disk", "unusable-disk"])
+def test_verdict_that_only_counts_running_nodes_is_caught(fault, monkeypatch):
+    monkeypatch.setattr(Survey, "may_fail", lambda survey, **_: len(survey.statuses) - survey.majority)
+    assert any(fatal_losses(fault, 3, 1, settled(fault, 3, 1).verdict().may_fail))
+
+
+@pytest.mark.parametrize("fault", ["one-link", "clock-ahead", "low-disk"])
+def test_every_node_gives_the_verdict_of_the_command_line(fault):
+    world = settled(fault, 3, 1)
+    assert {node.verdict().summary for node in world.running} == {world.verdict().summary}
+
+
+def test_full_disks_are_unavailable_on_every_node():
+    world = MonitoredWorld.founded(3)
+    for node in world.followers:
+        low_disk(world, node)
+    world.wait(7)
+    assert {node.verdict().state for node in world.running} == {"unavailable"}
+    assert not any(map(world.book, world.running))
+
+
+def test_short_cut_between_followers_changes_nothing_and_repair_shows_at_once():
+    world = MonitoredWorld.founded(3)
+    one, other = world.followers
+    link = world.network.links[one.node_id, other.node_id]
+    link.frozen_until = world.now + 2.5
+    for _ in range(50):
+        world.wait(0.1)
+        assert world.verdict().state == "healthy"
+    link.frozen_until = world.now + 7
+    world.wait(6.9)
+    assert world.verdict().may_fail == 0
+    world.wait(1.1)
+    assert world.verdict().state == "healthy"
+
+
+def test_node_that_sends_no_report_is_healthy():
+    world = MonitoredWorld.founded(3)
+    world.followers[0].core.set_reporter(lambda: None)
+    world.wait(6)
+    assert world.leader.verdict().summary == "Healthy: 3 of 3 nodes; one may fail"
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(
+    "seed", [1, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(2, 21))]
+)
+def test_health_checks_break_no_invariant_under_random_faults(seed):
+    world = MonitoredWorld(seed, Settings(driven=True, operation_every_seconds=2.0))
+    world.run()
+    assert any(operation.kind == "book" and operation.outcome.ok for operation in world.operations)
