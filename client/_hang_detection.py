@@ -4,7 +4,8 @@ A frozen host, or one without power or network, closes no connection. A shorter 
 load to an overloaded cluster. So the detector compares nodes, with `/livez`, which never queues:
 
 1. A node that has requests in flight and has sent nothing for `SUSPECT_SECONDS` is probed. If it responds, the requests are slow.
-2. Otherwise the other nodes are probed. The first response shows that the network works, and how slow it is.
+2. Otherwise another node is probed (`_witness.py`). Its response shows that the network works, and how slow it is. The delay
+   that the client's own event loop adds does not count as a slow line.
 3. The node has hung if it stays silent for several such round trips, and another node then responds once more. The second
    response rules out that the network or the client itself stalled meanwhile.
 
@@ -21,18 +22,19 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import defaultdict, deque
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import aiohttp
 
 from deskraft.client._node_selection import NodeSelection
+from deskraft.client._witness import Witness, cancel_all, find_witness
 from deskraft.name_resolution import Resolver
 
 SUSPECT_SECONDS = 0.2
 SUSPECT_ROUND_TRIPS = 1.5  # On a slow line, a node is probed after this many of its usual round trips.
 ROUND_TRIP_SAMPLES = 5  # The usual round trip is the fastest of this many latest responses and probes.
-HEAD_START_SECONDS = 0.1  # If the probe returns within this time, no other node is probed.
+HEAD_START_SECONDS = 0.1  # If a probe returns within this time, no further node is probed.
 MIN_GRACE_SECONDS = 0.5  # The least time that a node gets to respond to the probe.
 # The probe may need a new connection: one round trip for TCP, up to two for TLS, and one for the request.
 GRACE_ROUND_TRIPS = 4
@@ -79,7 +81,7 @@ class HangDetector:
     async def close(self) -> None:
         """Stop probing and close the probes' connections."""
         try:
-            await _cancel(node.monitor for node in self._nodes.values() if node.monitor is not None)
+            await cancel_all(node.monitor for node in self._nodes.values() if node.monitor is not None)
         finally:
             session = self._session
             self._session = None
@@ -131,7 +133,9 @@ class HangDetector:
 
         A refused probe is not silence: a node that is stopping accepts no connection, but finishes its requests.
         """
-        others = [other for other in self._servers.urls if other != url and self._servers.is_met(other)]
+        now = time.monotonic()
+        best_first = [*self._servers.healthy(now), *self._servers.put_aside(now)]
+        others = [other for other in best_first if other != url and self._servers.is_met(other)]
         if not others:
             return False
         probe = asyncio.create_task(self._probe(url))
@@ -140,37 +144,36 @@ class HangDetector:
             await asyncio.wait([probe, comparison], return_when=asyncio.FIRST_COMPLETED)
             return not probe.done() and comparison.result()
         finally:
-            await _cancel([probe, comparison])
+            await cancel_all([probe, comparison])
 
     async def _others_keep_responding(self, url: str, others: list[str]) -> bool:
         """Return whether another node responds both at the start and at the end of the time that `url` gets."""
         await _sleep_without_lag(HEAD_START_SECONDS)
-        started_at = time.monotonic()
-        if not await self._any_responds(others):
+        probed_at = time.monotonic() - HEAD_START_SECONDS
+        # No node responds within a head start on a slow line, so all are probed at once there.
+        is_slow_line = self._nodes[url].usual_seconds > HEAD_START_SECONDS
+        head_start_seconds = 0.0 if is_slow_line else HEAD_START_SECONDS
+        witness = await find_witness(self._probe, others, head_start_seconds)
+        if witness is None:
             return False
-        elapsed_seconds = time.monotonic() - started_at
-        await asyncio.sleep(self._grace_seconds(url, elapsed_seconds) - HEAD_START_SECONDS - elapsed_seconds)
-        return await self._any_responds(others)
+        await asyncio.sleep(probed_at + self._grace_seconds(url, witness) - time.monotonic())
+        witness_first = sorted(others, key=lambda other: other != witness.url)
+        return await find_witness(self._probe, witness_first, head_start_seconds) is not None
 
-    def _grace_seconds(self, url: str, other_seconds: float) -> float:
+    def _grace_seconds(self, url: str, witness: Witness) -> float:
         """Return the time that `url` gets for its probe, given how long the probe of another node took."""
         node = self._nodes[url]
+        other_seconds = witness.line_seconds
         if other_seconds < GRACE_ROUND_TRIPS * node.usual_seconds:
-            other_seconds = min(other_seconds, node.usual_seconds)  # The rest went into a new connection.
-        round_trip_seconds = max(other_seconds, self._servers.round_trip_seconds(url))
+            # The rest went into a new connection.
+            other_seconds = min(witness.elapsed_seconds, node.usual_seconds)
+        distance_seconds = self._servers.round_trip_seconds(url)
+        if node.usual_seconds:
+            # The distance may have been measured while the client was busy.
+            distance_seconds = min(distance_seconds, node.usual_seconds)
+        round_trip_seconds = max(other_seconds, distance_seconds)
         waited_seconds = node.suspect_seconds - SUSPECT_SECONDS
         return max(MIN_GRACE_SECONDS, GRACE_ROUND_TRIPS * round_trip_seconds) - waited_seconds
-
-    async def _any_responds(self, urls: list[str]) -> bool:
-        probes = {asyncio.create_task(self._probe(url)) for url in urls}
-        try:
-            while probes:
-                finished, probes = await asyncio.wait(probes, return_when=asyncio.FIRST_COMPLETED)
-                if any(probe.result() for probe in finished):
-                    return True
-            return False
-        finally:
-            await _cancel(probes)
 
     async def _probe(self, url: str) -> bool:
         if self._session is None:
@@ -194,10 +197,3 @@ async def _sleep_without_lag(seconds: float) -> None:
         await asyncio.sleep(seconds)
         if time.monotonic() - due_at <= LOOP_LAG_SECONDS:
             return
-
-
-async def _cancel(tasks: Iterable[asyncio.Task[object]]) -> None:
-    unfinished = [task for task in tasks if not task.done()]
-    for task in unfinished:
-        task.cancel()
-    await asyncio.gather(*unfinished, return_exceptions=True)

@@ -28,6 +28,43 @@ LOAD = """async () => {
 WRITE = """(count) => Promise.all(
     Array.from({ length: count }, () => api.apiRequest("POST", "/write").then(({ status }) => status)),
 )"""
+# Runs the detector on a virtual clock against five nodes, of which n1 hangs, and n2 is the first witness. A task of
+# `stallMs` begins while that witness is probed.
+LEAVE = """async ({ roundTripMs = 2, stallMs = 0, second = "" }) => {
+    const { onHang, watched } = await import("/web/lib/hang_detection.js");
+    const realTimeout = setTimeout.bind(window);
+    const timers = new Set();
+    let now = 0;
+    let probes = 0;
+    let left = null;
+    performance.now = () => now;
+    Math.random = () => 0;
+    window.setTimeout = (run, ms, everyMs) => {
+        const timer = { run, at: now + Math.max(0, ms), everyMs };
+        timers.add(timer);
+        return timer;
+    };
+    window.setInterval = (run, ms) => setTimeout(run, ms, ms);
+    window.clearTimeout = window.clearInterval = (timer) => timers.delete(timer);
+    window.fetch = (url) => new Promise((resolve, reject) => {
+        probes += 1;
+        if (probes === 2) setTimeout(() => { now += stallMs; }, 1);
+        const fault = { "/n1/livez": "hung", "/n2/livez": second }[url];
+        if (fault === "killed") reject(new TypeError());
+        if (!fault) setTimeout(() => resolve({ ok: true }), roundTripMs);
+    });
+    onHang(() => { left = { ms: now, probes }; });
+    watched("/n1", () => ["/n1", "/n2", "/n3", "/n4", "/n5"], new Promise(() => {}));
+    while (!left && now < 10_000) {
+        const [timer] = [...timers].sort((a, b) => a.at - b.at);
+        now = Math.max(now, timer.at);
+        if (timer.everyMs) timer.at = now + timer.everyMs;
+        else timers.delete(timer);
+        timer.run();
+        await new Promise((done) => realTimeout(done));
+    }
+    return left;
+}"""
 
 
 @dataclass
@@ -83,6 +120,22 @@ async def test_writes_leave_hung_node_with_their_keys(servers: list[Server], pag
     assert sorted(hung.keys) == sorted(second.keys + third.keys)
     await page.evaluate(WRITE, 1)
     assert len(hung.keys) == 3
+
+
+@pytest.mark.parametrize(
+    ("situation", "ms", "probes"),
+    [
+        pytest.param({}, 702, 3, id="idle"),
+        pytest.param({"stallMs": 350}, 702, 3, id="busy page"),
+        pytest.param({"second": "killed"}, 702, 6, id="second node killed"),
+        pytest.param({"second": "hung"}, 702, 6, id="second node hung"),
+        pytest.param({"roundTripMs": 200}, 200 + 5 * 200, 9, id="slow line"),
+    ],
+)
+async def test_time_and_probes_to_leave_a_hung_node_of_five(
+    page: Page, situation: dict[str, object], ms: int, probes: int
+) -> None:
+    assert await page.evaluate(LEAVE, situation) == {"ms": ms, "probes": probes}
 
 
 @pytest.mark.parametrize(

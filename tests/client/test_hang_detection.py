@@ -17,6 +17,7 @@ import pytest_asyncio
 from deskraft.client._hang_detection import HangDetector
 from deskraft.client._node_selection import NodeSelection
 from deskraft.client._transport import MAX_CONNECTIONS, Call, Transport
+from deskraft.client._witness import Witness
 from tests.client.fake import BOOKING, FakeNode, fake_node, ok, problem
 
 BOOK = "POST /api/v1/bookings"
@@ -128,7 +129,8 @@ def test_later_probe_does_not_extend_the_time_that_a_silent_node_gets(probe_roun
     detector = HangDetector(NodeSelection([url], Random(1)))
     node = detector._nodes[url]
     node.usual_seconds = 0.6
-    total_seconds = node.suspect_seconds + detector._grace_seconds(url, probe_round_trips * 0.6)
+    witness = Witness("http://127.0.0.1:2", probe_round_trips * 0.6, probe_round_trips * 0.6)
+    total_seconds = node.suspect_seconds + detector._grace_seconds(url, witness)
     assert total_seconds == pytest.approx(0.2 + 4 * 0.6)
 
 

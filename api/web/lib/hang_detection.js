@@ -5,11 +5,12 @@ import { SITE } from "./base_path.js";
 import { pause } from "./clock.js";
 import { Listeners } from "./listeners.js";
 import { abortWith, fetchResponse } from "./network.js";
+import { findWitness } from "./witness.js";
 
 const SUSPECT_MS = 200; // a node is probed after this much silence
 const SUSPECT_ROUND_TRIPS = 1.5; // or, on a slow line, after this many of its usual round trips
 const ROUND_TRIP_SAMPLES = 5; // the usual round trip is the fastest of this many latest responses and probes
-const HEAD_START_MS = 100; // if the probe returns within this time, no other node is probed
+const HEAD_START_MS = 100; // if a probe returns within this time, no further node is probed
 const MIN_GRACE_MS = 500; // the least time that a node gets to respond to the probe
 const GRACE_ROUND_TRIPS = 4; // the probe may need a new TCP and TLS connection
 const PROBE_MS = 3_000;
@@ -54,9 +55,9 @@ class Monitor {
   }
 
   /** Return the time that the node gets for its probe, given how long the probe of another node took. */
-  graceMs(otherMs) {
-    const isUsual = otherMs < GRACE_ROUND_TRIPS * this.usualMs; // the rest went into a new connection
-    const roundTripMs = isUsual ? Math.min(otherMs, this.usualMs) : otherMs;
+  graceMs({ elapsedMs, lineMs }) {
+    const isUsual = lineMs < GRACE_ROUND_TRIPS * this.usualMs; // the rest went into a new connection
+    const roundTripMs = isUsual ? Math.min(elapsedMs, this.usualMs) : lineMs;
     const waitedMs = this.suspectMs - SUSPECT_MS;
     return Math.max(MIN_GRACE_MS, GRACE_ROUND_TRIPS * roundTripMs) - waitedMs;
   }
@@ -96,12 +97,26 @@ class Monitor {
     const startedAt = performance.now();
     const responding = await Promise.race([
       reaction(this.base, probes.signal),
-      keepsResponding(others, probes.signal, (otherMs) => this.graceMs(otherMs)),
+      this.keepsResponding(others, probes.signal),
     ]);
     if (this.probes !== probes) return; // A response has arrived meanwhile.
     this.checkAfter(2 * intervalMs); // The interval grows, so that waiting pages add little load to a busy node.
     if (responding) hangs.call(this.base, responding);
     else this.noteRoundTrip(startedAt); // Slow requests on a fast line must not pass for a slow line.
+  }
+
+  /** Resolve with a responding node if one responds both at the start and at the end of the grace period, or with null. */
+  async keepsResponding(bases, signal) {
+    await pause(HEAD_START_MS);
+    const probedAt = performance.now() - HEAD_START_MS;
+    // No node responds within a head start on a slow line, so all are probed at once there.
+    const headStartMs = this.usualMs > HEAD_START_MS ? 0 : HEAD_START_MS;
+    const ask = (first) => findWitness([...new Set([first, ...bases])], signal, headStartMs);
+    // The page moves to the witness, so a random choice spreads the hung node's pages over the other nodes.
+    const witness = await ask(bases[Math.floor(Math.random() * bases.length)]);
+    if (!witness) return null;
+    await pause(probedAt + this.graceMs(witness) - performance.now());
+    return (await ask(witness.base))?.base ?? null;
   }
 }
 
@@ -114,22 +129,4 @@ async function reaction(base, signal) {
     fetchResponse(`${base}/livez`, { cache: "no-store", mode: "no-cors", credentials, signal }),
   ]);
   return null;
-}
-
-/** Resolve with a responding node if one responds both at the start and at the end of the grace period, or with null. */
-async function keepsResponding(bases, signal, graceMs) {
-  await pause(HEAD_START_MS);
-  const startedAt = performance.now();
-  if (!(await firstResponding(bases, signal))) return null;
-  const elapsedMs = performance.now() - startedAt;
-  await pause(graceMs(elapsedMs) - HEAD_START_MS - elapsedMs);
-  return firstResponding(bases, signal);
-}
-
-function firstResponding(bases, signal) {
-  const probe = (base) =>
-    fetchResponse(`${base}/livez`, { cache: "no-store", signal }).then((response) =>
-      response.ok ? base : Promise.reject(response),
-    );
-  return Promise.any(bases.map(probe)).catch(() => null);
 }
