@@ -82,3 +82,19 @@ async def test_snapshots_keep_the_replay_at_a_restart_short(
     # Each entry has one command, so twenty entries use up the budget.
     await until(lambda: member.applied_index - member.statistics().snapshot_index < 20, "a recent snapshot")
     assert member.statistics().snapshots_written <= 5
+
+
+async def test_every_member_writes_the_postponed_snapshot_without_another_write(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(log_budget, "MIN_REPLAY_BUDGET", 40)
+    monkeypatch.setattr(log_budget, "BURST_STEP_WORK", 1)
+    await trio.start()
+    await trio.bootstrapped()
+    for number in range(30):
+        await trio.execute("n1", register(f"user{number}"))
+    recent_index = trio.members["n1"].applied_index - 20
+    await until(
+        lambda: all(member.statistics().snapshot_index > recent_index for member in trio.members.values()),
+        "a recent snapshot on every member",
+    )
