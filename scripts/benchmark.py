@@ -58,10 +58,10 @@ Without --case: office, worst, growth, and availability, history, book and mix b
 
 cases:
   office        100 and 1,000 seats with rules on; 100 people read a day, ask for suggestions, book, read their history
-                and cancel, without pauses and at 450 requests a second; --rounds times, also --against a commit;
+                and cancel, without pauses and at 450 requests a second; --rounds times, in turn with the last release;
                 then 1,000 open pages on two of the nodes
   heavy         the office of 1,000 seats over TLS, with 2,000 event streams, yearly reports and a backup; without
-                pauses and at 450 requests a second
+                pauses and at 450 requests a second; also the cores that the streams take
   flood         the office of 1,000 seats at 450 requests a second, while one caller keeps 100 expensive reads on the leader
   writes        the office of 100 seats at 450 requests a second, while a member books and cancels 480 dates at a
                 time; then while an administrator's changes cancel them
@@ -95,7 +95,8 @@ With postgres, etcd, rqlite or --against the run is paired: the cases from avail
 --rounds times, and the result is their ratios. Did my change cost anything?  ./scripts/bench --against HEAD
 
 The cases from availability to mix: three nodes as processes with fsync on, 100 signed-in connections spread over them, each sending
-its next request when the last one is answered. Latencies are therefore those of a saturated machine.
+its next request when the last one is answered. Latencies are therefore those of a saturated machine, and have no target.
+A paired run and the office judge the CPU time of a request instead, against the last release or the first --against.
 
 Exits 0 when nothing was violated: no seat sold twice, no confirmed booking lost, no status that the case does not
 allow, no node dead. A speed target that was missed or not measured is reported, and with --check it fails the run.
@@ -201,7 +202,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
         action="append",
         default=[],
         metavar="COMMIT",
-        help="compare with this commit; may be repeated",
+        help="compare with this commit, or a release such as 0.8.0, instead of the last release; may be repeated",
     )
     parser.add_argument(
         "--python",

@@ -12,17 +12,21 @@ from contextlib import closing, suppress
 from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
 from xml.etree import ElementTree
 
 import pytest
 
 from scripts import benchmark
-from scripts.tools.benchmarks.goals import recorded, table
+from scripts.tools.benchmarks import over_http, paired
+from scripts.tools.benchmarks.goals import published, recorded, table
 from scripts.tools.benchmarks.goals.streams import Tracker
-from scripts.tools.benchmarks.load import Load, Request
+from scripts.tools.benchmarks.load import Load, Request, Tally
 from scripts.tools.benchmarks.office import heavy, pages, scaling
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
-from scripts.tools.benchmarks.report import Machine, Report
+from scripts.tools.benchmarks.processes import Nodes
+from scripts.tools.benchmarks.report import Machine, Report, targets_of
+from scripts.tools.release import fixtures
 
 
 def test_performance_page_and_chart_match_stored_results() -> None:
@@ -38,6 +42,48 @@ def test_saving_results_of_partial_benchmark_run_is_refused(capsys: pytest.Captu
 
 def test_every_performance_goal_has_benchmark_case() -> None:
     assert set(benchmark.GOAL_CASES) <= set(map(table.case_of, table.GOALS)) <= set(benchmark.CASES)
+
+
+def test_every_published_figure_is_one_that_the_benchmark_measures() -> None:
+    assert {key for titles in published.TABLES.values() for key in titles} <= set(table.GOALS)
+
+
+@pytest.mark.parametrize(
+    ("cpu_ms", "is_met"),
+    [([1, 2, 1], True), ([1.1, 2.2, 1.1], False), ([1, 2, 1.4], False)],
+    ids=["equal", "a tenth dearer", "one dear snapshot"],
+)
+def test_saturated_case_is_judged_by_its_cpu_against_the_release(cpu_ms: list[float], is_met: bool) -> None:
+    costs = {OURS: cpu_ms, "1.0.0": [1, 2, 1], CONSTANT: [0.1] * 3}
+    series = [Series("book", system, [500] * 3, [900] * 3, cost) for system, cost in costs.items()]
+    assert [target.met for target in targets_of(table.figures_of([], series, "1.0.0"))] == [is_met]
+
+
+def test_latency_is_judged_only_at_a_fixed_rate() -> None:
+    assert not targets_of({"office.1000.book": 900, "heavy.p99": 900})
+    targets = targets_of({"office.steady.p99": 200, "heavy.steady.p99": 201})
+    assert [target.met for target in targets] == [True, False]
+
+
+def test_last_release_is_compared_from_its_wheel_unless_a_commit_is_given(tmp_path: Path) -> None:
+    assert paired.names_of_nodes(benchmark.parse(["--against", "HEAD"])) == [OURS, "HEAD"]
+    _, release = paired.names_of_nodes(benchmark.parse(["--case", "office"]))
+    assert release == fixtures.facts_of(fixtures.releases()[-1]).version
+    assert (paired.export(release, tmp_path / "source") / f"deskraft-{release}.dist-info").is_dir()
+
+
+async def test_snapshot_after_a_burst_counts_against_cpu_and_rate(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = [0.0]
+    cpu_of_polls = iter([0.01, 0.01, 0.6, 0.4, 0.01])
+    sleep = AsyncMock(side_effect=lambda _: clock.append(next(cpu_of_polls)))
+    monkeypatch.setattr(over_http, "asyncio", SimpleNamespace(sleep=sleep))
+    monkeypatch.setattr(over_http, "loaded", AsyncMock(return_value=(Tally(seconds=2), 4.0)))
+    world = Mock()
+    world.ledger.total.side_effect = [0, 3_000]
+    nodes = Mock(Nodes, cpu_seconds=lambda: sum(clock))
+    tally, cpu_seconds = await over_http.loaded_until_rest(nodes, Mock(), world, seconds=2)
+    # A fifth of the snapshot belongs to the warm-up.
+    assert (cpu_seconds, tally.seconds) == pytest.approx((4.8, 2.4))
 
 
 def test_lead_over_the_best_peer_is_the_ratio_of_the_published_medians() -> None:
@@ -71,12 +117,12 @@ def test_saving_benchmark_run_replaces_previous_results_of_its_cases_only(tmp_pa
         recorded.record(report, version, "--case book", tmp_path)
     page = (tmp_path / recorded.PAGE).read_text(encoding="utf-8")
     for row in (
-        "| newer | 1,000 | 6,000 | 6,000 |",
-        "| `rush` | slowest answer, ms | 6,000 |",
-        "| `rush` | from the opening to the last answer, s | ≤ 2 |",
-        "| `heavy` | requests/s |",
+        "| Without pauses: requests a second | 6,000 | `office` | newer |",
+        "last answer, s | 6,000 (**missed**: target ≤ 2) | `rush` | newer |",
+        "| CPU, × the compared release's | 6,000 (**missed**: target ≤ 1.05) | `office` | newer |",
+        "| `heavy` | 0.",
         "| Deskraft newer | **6,000** / 20 / 4.0 |",
-        "| Deskraft newer, × the best peer | 3.00 |",
+        "| Deskraft newer, × the best peer | 3 |",
     ):
         assert row in page
     assert "older" not in (tmp_path / recorded.RESULTS).read_text(encoding="utf-8")

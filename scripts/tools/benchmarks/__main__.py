@@ -40,9 +40,10 @@ from scripts.tools.benchmarks.office import (
 )
 from scripts.tools.benchmarks.over_http import Figures
 from scripts.tools.benchmarks.people import SetupFailedError
-from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms, python_work_ms
+from scripts.tools.benchmarks.processes import ROOT, disk_sync_ms
 from scripts.tools.benchmarks.worst import run as worst
 from scripts.tools.benchmarks.worst.meters import Work
+from scripts.tools.machine_speed import python_work_ms
 from scripts.tools.measuring import measuring
 
 GOAL_CASES: dict[str, Callable[[Path, Namespace], Coroutine[None, None, dict[str, float]]]] = {
@@ -143,7 +144,7 @@ def main() -> int:
                 f"bench: VIOLATED: not measured to the end: {type(error).__name__}: {error}", file=sys.stderr
             )
             return 1
-    figures |= table.figures_of(http_figures, series)
+    figures |= table.figures_of(http_figures, series, paired.compared(chosen)[0])
     result = report.Report(
         report.machine(sync_ms, load_before, work_before_ms),
         chosen.seconds,

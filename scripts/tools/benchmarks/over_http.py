@@ -13,6 +13,7 @@ from typing import NamedTuple
 from msgspec import Struct
 
 from deskraft.demo import log_progress
+from deskraft.node.raft.log_budget import BURST_STEP_SECONDS
 from scripts.tools.benchmarks import cases, people
 from scripts.tools.benchmarks.load import Load, Tally
 from scripts.tools.benchmarks.people import USERS, Requester, SetupFailedError, compose
@@ -22,6 +23,8 @@ WARM_UP_SECONDS = 0.5
 SLICES = 3  # Each case runs in this many slices, with a baseline slice before and after each.
 READY_POLL_SECONDS = 0.1
 RETURN_SECONDS = 30.0
+REST_POLL_SECONDS = 0.5
+RESTING_CORES = 0.07  # Three idle nodes use about 0.02 of a core together.
 
 
 class Figures(Struct):
@@ -85,12 +88,45 @@ class Slice(NamedTuple):
         return self.cpu_seconds / max(self.tally.answered, 1)
 
 
-async def loaded(processes: Nodes | Servers, load: Load, seconds: float) -> Slice:
+async def loaded(
+    processes: Nodes | Servers, load: Load, seconds: float, warm_up_seconds: float = WARM_UP_SECONDS
+) -> Slice:
     """Run `load` and return its tally together with the CPU time used by `processes`."""
     clock: list[float] = []
     load.on_measuring = load.on_measured = lambda: clock.append(processes.cpu_seconds())  # type: ignore[method-assign]
-    tally = await load.run(WARM_UP_SECONDS, seconds)
+    tally = await load.run(warm_up_seconds, seconds)
     return Slice(tally, clock[1] - clock[0])
+
+
+async def loaded_until_rest(
+    processes: Nodes | Servers, load: Load, world: cases.World, seconds: float
+) -> Slice:
+    """Run `load` like `loaded`, and charge it with the snapshot that nodes postpone until a burst of writes has ended.
+
+    That work counts as CPU time and lowers the rate, and it does not disturb the system that is measured next.
+    """
+    bookings_before = world.ledger.total()
+    tally, cpu_seconds = await loaded(processes, load, seconds)
+    if not isinstance(processes, Nodes) or world.ledger.total() == bookings_before:
+        return Slice(tally, cpu_seconds)
+    measured_share = seconds / (WARM_UP_SECONDS + seconds)
+    total_seconds = cpu_seconds + measured_share * await _cpu_seconds_until_rest(processes)
+    tally.seconds *= total_seconds / cpu_seconds
+    return Slice(tally, total_seconds)
+
+
+async def _cpu_seconds_until_rest(nodes: Nodes) -> float:
+    """Wait until the nodes are idle, and return the CPU time of their work until then. Raises RuntimeError."""
+    work_seconds = 0.0
+    for poll in range(int(RETURN_SECONDS / REST_POLL_SECONDS)):
+        before = nodes.cpu_seconds()
+        await asyncio.sleep(REST_POLL_SECONDS)
+        used_seconds = nodes.cpu_seconds() - before
+        if used_seconds > RESTING_CORES * REST_POLL_SECONDS:
+            work_seconds += used_seconds
+        elif poll * REST_POLL_SECONDS >= BURST_STEP_SECONDS:
+            return work_seconds
+    raise RuntimeError(f"the nodes were still busy {RETURN_SECONDS:g} s after the load")
 
 
 async def measured(
@@ -108,7 +144,8 @@ async def measured(
     own: list[Slice] = []
     around = await beside()
     for _ in range(SLICES):
-        own.append(await loaded(nodes, Load(nodes.addresses, USERS, script), seconds / SLICES))
+        load = Load(nodes.addresses, USERS, script)
+        own.append(await loaded_until_rest(nodes, load, script.world, seconds / SLICES))
         around += await beside()
     tally = merged([each.tally for each in own])
     for wrong in script.check():

@@ -27,7 +27,6 @@ from scripts.tools.ports import free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
 PASSWORD_ENV = "DESKRAFT_BENCH_ADMIN_PASSWORD"
-REFERENCE_TURNS = 500
 STALL_MS = 40.0
 _TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 # Index of utime in /proc/<pid>/stat, counted after the process name, which may contain spaces.
@@ -277,12 +276,3 @@ def wait_for_quiet_disk(folder: Path, seconds: float) -> None:
         if disk_sync_ms(folder, 20)[-1] > STALL_MS:
             quiet_since = time.monotonic()
         time.sleep(STALL_MS / 2000)
-
-
-def python_work_ms() -> float:
-    """Return the CPU time of a fixed Python workload, which indicates the current speed of a shared machine."""
-    began = time.process_time()
-    for turn in range(REFERENCE_TURNS):
-        table = {f"{turn}:{number}": [number] for number in range(1_000)}
-        assert sum(len(key) + value[0] for key, value in table.items()) > 0
-    return (time.process_time() - began) * 1000

@@ -16,7 +16,7 @@ from scripts.tools.benchmarks import paired
 from scripts.tools.benchmarks.goals.table import GOALS, case_of, shown
 from scripts.tools.benchmarks.history.figure import Figure
 from scripts.tools.benchmarks.over_http import Figures, quantile
-from scripts.tools.benchmarks.processes import python_work_ms
+from scripts.tools.machine_speed import python_work_ms
 
 
 class Target(Struct):
@@ -39,7 +39,7 @@ class Machine(Struct):
     sync_p99_ms: float
     load_before: float
     load_after: float
-    work_before_ms: float  # CPU time of the reference workload, `processes.python_work_ms`.
+    work_before_ms: float  # CPU time of the reference workload, `machine_speed.python_work_ms`.
     work_after_ms: float
 
 
@@ -121,7 +121,8 @@ def tables(report: Report) -> str:
     rows = [
         (f"{case_of(key)}: {GOALS[key].title}", shown(value))
         for key, value in report.figures.items()
-        if not GOALS[key].wanted and case_of(key) != "office"  # The office case prints its own table.
+        # The office case prints its own tables, without the open pages.
+        if not GOALS[key].wanted and (case_of(key) != "office" or key.startswith("office.pages."))
     ]
     if rows:
         lines += ["", *columns(("figure", "measured"), rows)]

@@ -13,7 +13,8 @@ import msgspec
 
 from scripts.benchmark import STORES
 from scripts.tools.benchmarks import paired
-from scripts.tools.benchmarks.goals.table import GOALS, OFFICE_CALLS, OFFICE_SEATS, SHAPES, case_of, shown
+from scripts.tools.benchmarks.goals.published import TABLES
+from scripts.tools.benchmarks.goals.table import GOALS, SHAPES, case_of, shown
 from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series
 from scripts.tools.benchmarks.processes import ROOT
 from scripts.tools.benchmarks.report import Machine, Report
@@ -24,13 +25,11 @@ CHART = "results/performance.svg"
 PAGE = "operating/performance.md"
 CASES = ("book", "availability", "history", "mix")
 NOTHING = "Not measured."
-# The tables name a release by its version when `--against` gave its commit.
-RELEASE_VERSIONS = {"3f75b89d": "0.3.0", "9ba04774": "0.4.0", "cb0df7ad": "0.5.0", "38221065": "0.6.0"}
 _BLOCK = re.compile(r"(<!-- drawn: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
 class Run(msgspec.Struct):
-    """One run in the results file. Each table comes from a single run, because results of different runs are not comparable."""
+    """One run in the results file. Each case comes from a single run, because results of different runs are not comparable."""
 
     date: str
     version: str
@@ -67,17 +66,12 @@ def drawn(docs: Path = DOCS) -> dict[Path, str]:
     """Return the generated contents of the performance page and chart, keyed by path."""
     runs = _runs(docs)
     by_case = {case_of(key): run for run in runs for key in run.figures}
-    figures = {key: value for run in runs for key, value in run.figures.items()}
     picture = f"![Requests per second for each system; the table has the figures](../{CHART})"
     blocks = {
         "run": _method(runs),
-        "missed": _missed(figures),
-        "steady": _steady(by_case["office"]),
-        "office": _office(by_case["office"]),
-        "demanding": _figures(figures, ("office.pages.", "heavy.", "flood.", "writes.", "crowd.", "rush.")),
-        "delivery": _figures(figures, ("delivery.",)),
-        "outage": _figures(figures, ("outage.", "proxies.", "logins.")),
-        "scaling": _scaling(figures),
+        **{name: _figures(titles, runs) for name, titles in TABLES.items()},
+        "missed": _other_misses(runs),
+        "scaling": _scaling(by_case["scaling"]),
         "peers": f"{picture}\n\n{_side_by_side(by_case['book'])}",
     }
     page = (docs / PAGE).read_text(encoding="utf-8")
@@ -93,19 +87,39 @@ def _table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 def _name(system: str, run: Run) -> str:
     if system in (*STORES, CONSTANT):
         return "baseline" if system == CONSTANT else system
-    return f"Deskraft {run.version if system == OURS else RELEASE_VERSIONS.get(system, system)}"
+    return f"Deskraft {run.version}"
 
 
-def _figures(figures: dict[str, float], prefixes: tuple[str, ...]) -> str:
+def _figures(titles: dict[str, str], runs: list[Run]) -> str:
+    """Render the figures with these keys and titles. Each row names its release, because the cases are recorded separately."""
     rows = [
-        (f"`{case_of(key)}`", goal.title, shown(figures[key]))
-        for key, goal in GOALS.items()
-        if key in figures and key.startswith(prefixes)
+        (title, _judged(key, run.figures[key]), f"`{case_of(key)}`", run.version)
+        for key, title in titles.items()
+        for run in runs
+        if key in run.figures
     ]
-    return _table(("Case", "Figure", "Measured"), rows)
+    return _table(("Figure", "Measured", "Case", "Version"), rows)
 
 
-def _scaling(figures: dict[str, float]) -> str:
+def _judged(key: str, value: float) -> str:
+    goal = GOALS[key]
+    return shown(value) if goal.met(value) else f"{shown(value)} (**missed**: target {goal.wanted})"
+
+
+def _other_misses(runs: list[Run]) -> str:
+    """Render every missed target that no other table shows."""
+    elsewhere = {key for titles in TABLES.values() for key in titles} | {f"{case}.lead" for case in CASES}
+    titles = {
+        key: GOALS[key].title
+        for run in runs
+        for key, value in run.figures.items()
+        if key not in elsewhere and not GOALS[key].met(value)
+    }
+    return _figures(titles, runs) if titles else "None."
+
+
+def _scaling(run: Run) -> str:
+    figures = run.figures
     rows = []
     for shape, (voters, learners) in SHAPES.items():
         if rate := figures.get(f"scaling.{shape}.rate"):
@@ -113,42 +127,18 @@ def _scaling(figures: dict[str, float]) -> str:
             lowest, highest = (figures[f"scaling.{shape}.{key}"] for key in ("lowest", "highest"))
             spread = f"{lowest:.2f}–{highest:.2f}" if highest > lowest else ""
             rows.append((str(voters), str(learners), shown(rate), f"{ratio:.2f}", spread))
-    return _table(("Voters", "Learners", "Reads/s", "× three voters", "That ratio in single rounds"), rows)
-
-
-def _builds(run: Run) -> dict[str, str]:
-    """Return the name of each build that ran the office, keyed by the prefix of its figures."""
-    commits = [run.version, *re.findall(r"--against (\S+)", run.arguments)]
-    names = (RELEASE_VERSIONS.get(commit, commit) for commit in commits)
-    return dict(zip(("office", "office.against"), names, strict=False))
-
-
-def _steady(run: Run) -> str:
-    rows = [
-        (name, *(shown(run.figures[f"{prefix}.steady.{key}"]) for key in ("p50", "p99")))
-        for prefix, name in _builds(run).items()
-        if f"{prefix}.steady.p99" in run.figures
-    ]
-    return _table(("Version", "Median", "p99"), rows)
-
-
-def _office(run: Run) -> str:
-    rows = [
-        (
-            name,
-            f"{seats:,}",
-            *(shown(run.figures[f"{prefix}.{seats}.{key}"]) for key in ("rate", "cpu", *OFFICE_CALLS)),
-        )
-        for prefix, name in _builds(run).items()
-        for seats in OFFICE_SEATS
-    ]
-    return _table(("Version", "Seats", "Requests/s", "CPU", *(f"p99 {call}" for call in OFFICE_CALLS)), rows)
+    return _table(
+        ("Voters", "Learners", f"Reads/s in {run.version}", "× three voters", "That ratio in single rounds"),
+        rows,
+    )
 
 
 def _side_by_side(run: Run) -> str:
     rows = []
     by_name = {(each.system, each.case): each for each in run.series}
-    for system in dict.fromkeys(each.system for each in run.series):
+    for system in dict.fromkeys(
+        each.system for each in run.series if each.system in (OURS, *STORES, CONSTANT)
+    ):
         row = [_name(system, run)]
         for case in CASES:
             if (series := by_name.get((system, case))) is None:
@@ -157,20 +147,10 @@ def _side_by_side(run: Run) -> str:
             cpu = median(paired.ratios(series.cpu_ms, by_name[CONSTANT, case].cpu_ms))
             row.append(f"**{median(series.per_second):,.0f}** / {median(series.p99_ms):.0f} / {cpu:.1f}")
         rows.append(row)
-    leads = [run.figures.get(f"{case}.lead") for case in CASES]
-    rows.append([f"{_name(OURS, run)}, × the best peer", *(f"{lead:.2f}" if lead else "" for lead in leads)])
+    keys = [f"{case}.lead" for case in CASES]
+    leads = [_judged(key, round(run.figures[key], 2)) if key in run.figures else "" for key in keys]
+    rows.append([f"{_name(OURS, run)}, × the best peer", *leads])
     return _table(("System", *(f"`{case}`" for case in CASES)), rows)
-
-
-def _missed(figures: dict[str, float]) -> str:
-    rows = [
-        (f"`{case_of(key)}`", goal.title, goal.wanted)
-        for key, goal in GOALS.items()
-        if key in figures and not goal.met(figures[key])
-    ]
-    if not rows:
-        return "Every target is met."
-    return _table(("Case", "Figure", "Target"), rows)
 
 
 def _method(runs: list[Run]) -> str:
@@ -179,10 +159,7 @@ def _method(runs: list[Run]) -> str:
     sync_ms = median(run.machine.sync_p50_ms for run in runs)
     for run in runs:
         setting = f"Version {run.version} ran on {run.machine.cores} cores with Python {run.machine.python}:"
-        # The tables name the compared release, so the command leaves out its commit.
-        arguments = run.arguments.partition(" --against")[0]
-        cases = ", ".join(f"`{case}`" for case in dict.fromkeys(map(case_of, run.figures)))
-        commands.setdefault(setting, []).append(f"- {cases}: `./scripts/bench {arguments} --record`")
+        commands.setdefault(setting, []).append(f"- `./scripts/bench {run.arguments} --record`")
     lists = ["\n".join([setting, "", *lines]) for setting, lines in commands.items()]
     return "\n\n".join([*lists, f"A disk sync took {sync_ms:.2f} ms."])
 
@@ -190,7 +167,7 @@ def _method(runs: list[Run]) -> str:
 def _chart(run: Run) -> str:
     """Return an SVG bar chart with one scale for all cases. The output is plain text, so a test can compare it."""
     left, width, step = 150, 480, 20
-    bars = [each for each in run.series if each.system != CONSTANT]
+    bars = [each for each in run.series if each.system in (OURS, *STORES)]
     scale = width / max(median(each.per_second) for each in bars)
     parts, y = [], 0
     for case in CASES:

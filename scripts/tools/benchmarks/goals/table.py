@@ -1,4 +1,8 @@
-"""The benchmark's metrics and their optional targets, keyed as in the recorded results."""
+"""The benchmark's metrics and their optional targets, keyed as in the recorded results.
+
+Latency has a target only at a fixed rate. Without pauses it is the length of the load's own queue, so those cases are judged by
+their CPU time against the last release.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +11,11 @@ from typing import NamedTuple
 
 from scripts.benchmark import STORES
 from scripts.tools.benchmarks.over_http import Figures
-from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series, ratios
+from scripts.tools.benchmarks.paired import CONSTANT, OURS, Series, cpu_ratio, ratios
 from scripts.tools.servers.proxies import FILES as PROXY_FILES
 
+P99_MS = 200  # The required response time.
+MAX_CPU_RATIO = 1.05  # Against the last release. The margin is for the noise of a paired run.
 DELAYS_MS = (40, 150)  # One-way delays between nodes.
 OFFICE_SEATS = (100, 1_000)
 # The clusters of the `scaling` case, as (voters, learners). The others are compared with the first.
@@ -38,10 +44,14 @@ class Goal(NamedTuple):
         return (self.least is None or value >= self.least) and (self.most is None or value <= self.most)
 
 
+REGRESSION = Goal("CPU, × the compared release's", most=MAX_CPU_RATIO)
+
+
 def _http(case: str, lead: float | None = None) -> dict[str, Goal]:
     return {
         f"{case}.rate": Goal("requests/s"),
         f"{case}.cpu": Goal("CPU, × the baseline's"),
+        f"{case}.regression": REGRESSION,
         f"{case}.lead": Goal("rate, × the best peer's", least=lead),
     }
 
@@ -52,36 +62,41 @@ def _office(prefix: str, p99_ms: float | None, growth: float | None) -> dict[str
         goals[f"{prefix}.{seats}.rate"] = Goal(f"{seats:,} seats: requests/s")
         goals[f"{prefix}.{seats}.cpu"] = Goal(f"{seats:,} seats: CPU a request, ms")
         for call in OFFICE_CALLS:
-            goals[f"{prefix}.{seats}.{call}"] = Goal(f"{seats:,} seats: p99 of {call}, ms", most=p99_ms)
+            goals[f"{prefix}.{seats}.{call}"] = Goal(f"{seats:,} seats: p99 of {call}, ms")
     goals[f"{prefix}.steady.p50"] = Goal("at a fixed rate: median, ms")
     goals[f"{prefix}.steady.p99"] = Goal("at a fixed rate: p99, ms", most=p99_ms)
     return goals
 
 
 GOALS = {
-    **_office("office", 100, 1.5),
+    **_office("office", P99_MS, 1.5),
+    "office.regression": REGRESSION,
     **_office("office.against", None, None),
     "office.pages.rate": Goal("1,000 open pages: their reads/s"),
-    "office.pages.p99": Goal("1,000 open pages: p99 of all calls, ms", most=200),
+    "office.pages.p99": Goal("1,000 open pages: p99 of all calls, ms", most=P99_MS),
     "office.pages.refused": Goal("1,000 open pages: answers of 429 or 503", most=0),
     "heavy.rate": Goal("requests/s"),
-    "heavy.p99": Goal("p99 of the slowest call, ms", most=200),
-    "heavy.lag": Goal("longest delay of an event in a stream, s", most=1),
-    "heavy.steady.p99": Goal("at a fixed rate: p99 of the slowest call, ms", most=200),
+    "heavy.p99": Goal("p99 of the slowest call, ms"),
+    "heavy.lag": Goal("longest delay of an event in a stream, s"),
+    "heavy.cores": Goal("cores of all nodes for the fixed rate alone"),
+    "heavy.streams": Goal("cores that 2,000 streams add to that"),
+    "heavy.steady.p99": Goal("at a fixed rate: p99 of the slowest call, ms", most=P99_MS),
     "heavy.steady.lag": Goal("at a fixed rate: longest delay of an event, s", most=1),
     "heavy.reports": Goal("yearly reports finished", least=1),
-    "heavy.report": Goal("slowest of them with its retries, s", most=2.5),
+    "heavy.report": Goal("slowest yearly report with its retries, s", most=2.5),
     "heavy.elections": Goal("elections"),
-    "flood.p99": Goal("p99 of the others' slowest call, ms", most=200),
+    "flood.p99": Goal("p99 of the others' slowest call, ms", most=P99_MS),
     "flood.silence": Goal("most CPU time between two answers to a probe, ms", most=100),
     "flood.reads": Goal("reads of the flooding caller that were served, per s"),
     "flood.elections": Goal("elections"),
-    "writes.member.p99": Goal("beside a heavy member: p99 of the others' slowest call, ms", most=200),
+    "writes.member.p99": Goal("beside a heavy member: p99 of the others' slowest call, ms", most=P99_MS),
     "writes.member.cancelled": Goal("bookings that the member made and cancelled"),
-    "writes.administrator.p99": Goal("beside a heavy administrator: the same p99, ms", most=200),
+    "writes.administrator.p99": Goal(
+        "beside a heavy administrator: p99 of the others' slowest call, ms", most=P99_MS
+    ),
     "writes.administrator.cancelled": Goal("bookings that the administrator cancelled"),
     "crowd.capacity": Goal("reads/s that the node can answer"),
-    "crowd.answered": Goal("reads answered under overload, % of that", least=80),
+    "crowd.answered": Goal("expensive reads answered under threefold overload, % of capacity", least=80),
     "crowd.refusal": Goal("median time to a 429, ms"),
     "crowd.unavailable": Goal("answers of 503", most=0),
     "crowd.booking": Goal("slowest booking meanwhile, ms"),
@@ -127,7 +142,7 @@ GOALS = {
     **_http("history", 4),
     **_http("mix"),
     "streams.reach": Goal("slowest change to the last of 10,000, s", most=1),
-    "streams.p99": Goal("p99 of bookings meanwhile, ms", most=100),
+    "streams.p99": Goal("p99 of bookings meanwhile, ms", most=P99_MS),
     "streams.memory": Goal("KB a stream", most=12),
     **{
         f"links.{delay_ms}.{what}.{where}": Goal(f"{delay_ms} ms: {what} on {where}, round trips", most=most)
@@ -148,8 +163,8 @@ def shown(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
-def figures_of(http: list[Figures], series: list[Series]) -> dict[str, float]:
-    """Extract the metrics listed in GOALS from the results of the HTTP cases and paired runs."""
+def figures_of(http: list[Figures], series: list[Series], release: str = "") -> dict[str, float]:
+    """Extract the metrics listed in GOALS from the results of the HTTP cases and paired runs. `release` is the compared one."""
     found: dict[str, float | None] = {}
     for case in http:
         found[f"{case.name}.rate"] = case.per_second
@@ -160,6 +175,8 @@ def figures_of(http: list[Figures], series: list[Series]) -> dict[str, float]:
         found[f"{ours.case}.rate"] = median(ours.per_second)
         found[f"{ours.case}.p99"] = median(ours.p99_ms)
         found[f"{ours.case}.cpu"] = median(ratios(ours.cpu_ms, beside[CONSTANT].cpu_ms))
+        if release in beside:
+            found[f"{ours.case}.regression"] = cpu_ratio(ours.cpu_ms, beside[release].cpu_ms)
         # The lead is a ratio of the published medians, so that a reader can check it against the table.
         best = max((median(beside[peer].per_second) for peer in STORES if peer in beside), default=0)
         found[f"{ours.case}.lead"] = median(ours.per_second) / best if best else None

@@ -1,6 +1,7 @@
 """Benchmark `heavy`: the 1,000-seat office workload over TLS, with 2,000 open event streams, while yearly reports and a backup run.
 
-The load runs twice, each time with its own backup: first as fast as the nodes answer, then at a fixed rate.
+The load runs twice, each time with its own backup: first as fast as the nodes answer, then at a fixed rate. Before that,
+the fixed rate runs alone, without and with the streams, which shows what the streams cost.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from deskraft.demo import log_progress
 from deskraft.node.config.authority import Authority
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
-from scripts.tools.benchmarks import cases, people
+from scripts.tools.benchmarks import cases, over_http, people
 from scripts.tools.benchmarks.backup import appears
 from scripts.tools.benchmarks.goals import common
 from scripts.tools.benchmarks.load import Load
@@ -41,6 +42,7 @@ SPACE_ID = space(SEATS)["id"]
 STREAMS = 2_000
 OPEN_FILES = 4_096
 WARM_UP_SECONDS = 2.0  # Long enough to cover the TLS handshakes.
+MAX_COST_SECONDS = 20.0  # The whole case must end before the access tokens of its streams expire.
 PAST_DAYS = 360
 PAST_PEOPLE = 30  # Number of users with a booking on each of the PAST_DAYS.
 TLS = {"cert_file": "certs/{id}.pem", "key_file": "certs/{id}.key", "mode": "accept"}
@@ -166,6 +168,9 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             log_progress(f"importing {PAST_DAYS * PAST_PEOPLE:,} past bookings")
             await client.import_table("bookings", _past(world), history=True)
             await _enter_past(nodes, world)
+            script = Office(world, SEATS)
+            tls = ssl.create_default_context(cafile=ca_file)
+            cores_without_streams = await _cores_at_fixed_rate(nodes, script, tls, chosen.seconds)
             spawning = multiprocessing.get_context("spawn")
             pipe, theirs = spawning.Pipe()
             tokens = [user.header.split()[-1].decode() for user in world.users]
@@ -176,8 +181,9 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
             theirs.close()
             try:
                 common.refuse(await asyncio.to_thread(pipe.recv))
-                script, term, runs = Office(world, SEATS), await admin.term(), []
-                tls = ssl.create_default_context(cafile=ca_file)
+                cores_with_streams = await _cores_at_fixed_rate(nodes, script, tls, chosen.seconds)
+                await _longest_lag(pipe)
+                term, runs = await admin.term(), []
                 for per_second in (0, STEADY_PER_SECOND):
                     # Nodes that cannot sustain the rate answer 429, and the retries show in the latency.
                     script.may_fail = bool(per_second)
@@ -185,9 +191,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
                     backups = folder / f"backups-{per_second}"
                     backups.mkdir()
                     measured = await _measure(load, script, admin, client, chosen.seconds, backups)
-                    pipe.send(None)
-                    failures, measured["lag"] = await asyncio.to_thread(pipe.recv)
-                    common.refuse(failures)
+                    measured["lag"] = await _longest_lag(pipe)
                     runs.append(measured)
                 elections = await admin.term() - term
             finally:
@@ -196,7 +200,26 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
         await common.audit(nodes, world)
     saturated, steady = runs
     figures = saturated | {"steady.p99": steady["p99"], "steady.lag": steady["lag"], "elections": elections}
+    figures["cores"] = cores_without_streams
+    figures["streams"] = cores_with_streams - cores_without_streams
     return {f"heavy.{key}": value for key, value in figures.items()}
+
+
+async def _cores_at_fixed_rate(nodes: Nodes, script: Office, tls: ssl.SSLContext, seconds: float) -> float:
+    """Return the cores that all nodes together need for the fixed rate, from their CPU time for each answered request."""
+    script.may_fail = True
+    load = Load(nodes.addresses, USERS, script, tls, STEADY_PER_SECOND)
+    measured = await over_http.loaded(nodes, load, min(seconds, MAX_COST_SECONDS), WARM_UP_SECONDS)
+    common.refuse(measured.tally.violations)
+    return measured.cpu_s_per_request * STEADY_PER_SECOND
+
+
+async def _longest_lag(pipe: Connection) -> float:
+    """Wait for the streams' backlog, and return the longest lag since the last call. Raises RuntimeError if a stream failed."""
+    pipe.send(None)
+    failures, lag_seconds = await asyncio.to_thread(pipe.recv)
+    common.refuse(failures)
+    return float(lag_seconds)
 
 
 async def _enter_past(nodes: Nodes, world: cases.World) -> None:

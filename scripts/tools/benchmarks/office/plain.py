@@ -26,7 +26,9 @@ Round = dict[str, float]  # The metrics of one round: "rate", "cpu", and the p99
 async def one_round(system: paired.System, script: Office, seconds: float) -> Round:
     """Run one round of the workload and return its metrics. Raises RuntimeError on a violation."""
     script.resume()
-    measured = await over_http.loaded(system.servers, Load(system.servers.addresses, USERS, script), seconds)
+    await paired.renew(system)
+    load = Load(system.servers.addresses, USERS, script)
+    measured = await over_http.loaded_until_rest(system.servers, load, system.world, seconds)
     tally = measured.tally
     common.refuse([f"{system.name}: {text}" for text in tally.violations])
     rates = {"rate": tally.answered / tally.seconds, "cpu": measured.cpu_s_per_request * 1000}
@@ -36,13 +38,14 @@ async def one_round(system: paired.System, script: Office, seconds: float) -> Ro
 async def steady_round(system: paired.System, script: Office, seconds: float) -> Round:
     """Run one round at the fixed rate, and return the median and p99 of all calls. Raises RuntimeError on a violation."""
     load = Load(system.servers.addresses, USERS, script, per_second=STEADY_PER_SECOND)
-    figures = over_http.figures_of("office", *await over_http.loaded(system.servers, load, seconds))
+    measured = await over_http.loaded_until_rest(system.servers, load, system.world, seconds)
+    figures = over_http.figures_of("office", *measured)
     common.refuse([f"{system.name}: {text}" for text in figures.violations])
     return {"p50": figures.p50_ms, "p99": figures.p99_ms}
 
 
 async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
-    """Run each size on each system for `--seconds` in total. Return the medians for this tree and for the first `--against` commit."""
+    """Run each size on each system for `--seconds` in total. Return the medians for this tree and for the compared release."""
     with ExitStack() as stack:
         turns: list[tuple[paired.System, int, Office, list[Round]]] = []
         steady: dict[str, list[Round]] = {}
@@ -54,7 +57,7 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
                 paired.nodes_of(name, own_folder, [*map(space, OFFICE_SEATS)], chosen)
             )
             world, admin = cases.World(await people.sign_in(nodes.addresses)), Administrator(nodes)
-            clusters.append((nodes, world, admin))
+            clusters.append((nodes, world))
             for seats in OFFICE_SEATS:
                 await admin.furnish(world, seats)
                 turns.append((paired.System(name, nodes, world), seats, Office(world, seats), []))
@@ -66,14 +69,22 @@ async def run(folder: Path, chosen: Namespace) -> dict[str, float]:
                 if seats == OFFICE_SEATS[-1]:
                     steady.setdefault(system.name, []).append(await steady_round(system, script, seconds))
         log_progress(f"case office, with {pages.PAGES:,} open pages")
-        nodes, _, admin = clusters[0]
+        nodes, _ = clusters[0]
         _, _, script, _ = turns[OFFICE_SEATS.index(pages.SEATS)]
+        admin = Administrator(nodes)  # The token of the set-up may have expired.
+        await admin.log_in()
         figures = await pages.run(nodes, script, admin, chosen.seconds)
-        for nodes, world, _ in clusters:
+        for nodes, world in clusters:
             await common.audit(nodes, world)
     measured = {(system.name, seats): rounds for system, seats, _, rounds in turns}
     print("", *_table(measured), "", *_steady_table(steady), sep="\n", flush=True)
-    for prefix, name in zip(("office", "office.against"), (paired.OURS, *chosen.against), strict=False):
+    release = paired.compared(chosen)[0]
+    ours_ms, theirs_ms = (
+        [metrics["cpu"] for seats in OFFICE_SEATS for metrics in measured[name, seats]]
+        for name in (paired.OURS, release)
+    )
+    figures["office.regression"] = paired.cpu_ratio(ours_ms, theirs_ms)
+    for prefix, name in (("office", paired.OURS), ("office.against", release)):
         for seats in OFFICE_SEATS:
             rounds = measured[name, seats]
             figures |= {f"{prefix}.{seats}.{key}": median(each[key] for each in rounds) for key in rounds[0]}

@@ -8,6 +8,7 @@ import asyncio
 import random
 import zlib
 from collections.abc import Sequence
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -51,17 +52,19 @@ class Administrator:
         self._nodes = nodes
         self.header = b""  # The Authorization header, from the first request on.
 
+    async def log_in(self) -> None:
+        """Get a new access token."""
+        login = {"login": "admin", "password": self._nodes.admin_password}
+        with closing(Requester(self._nodes.addresses[0])) as requester:
+            _, tokens = await requester.request("POST", "/api/v1/auth/login", login)
+        self.header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
+
     async def request(self, method: str, path: str, body: object = None) -> dict[str, Any]:
         """Send a request as the administrator and return the JSON body. Raises SetupFailedError unless it succeeds."""
-        requester = Requester(self._nodes.addresses[0])
-        try:
-            if not self.header:
-                login = {"login": "admin", "password": self._nodes.admin_password}
-                _, tokens = await requester.request("POST", "/api/v1/auth/login", login)
-                self.header = f"Authorization: Bearer {tokens['access_token']}\r\n".encode()
+        if not self.header:
+            await self.log_in()
+        with closing(Requester(self._nodes.addresses[0])) as requester:
             status, answer = await requester.request(method, path, body, self.header)
-        finally:
-            requester.close()
         if status >= 300:
             raise SetupFailedError(f"{method} {path}: {status} {answer}")
         return answer
