@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from scripts.tools import machine_speed
 from scripts.tools.chaos import recorded, storm
 from scripts.tools.chaos.faults import Struck
 from scripts.tools.chaos.people import Call
@@ -116,6 +117,34 @@ def test_row_without_measurements_is_not_judged_and_fails_the_run() -> None:
 def test_shortest_run_keeps_the_faults_apart(nodes: int, minutes: float) -> None:
     calm_seconds = Plan(nodes=nodes, seconds=minutes * 60).calm_seconds
     assert calm_seconds >= table.HEALED_SECONDS + table.BEFORE_FAULT_SECONDS
+
+
+@pytest.mark.parametrize(
+    ("nodes", "cores", "warns"), [(3, 1, True), (3, 2, False), (5, 2, True), (5, 4, False)]
+)
+def test_small_machine_gets_a_warning_first_and_then_the_same_load(
+    nodes: int,
+    cores: int,
+    warns: bool,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    starts = []
+
+    async def start(plan: Plan, _: Path) -> Outcome:
+        starts.append((plan, "probably too small" in capsys.readouterr().out))
+        raise RuntimeError("the test ends here")
+
+    monkeypatch.setattr(command, "run", start)
+    monkeypatch.setattr(command, "free_slow_cores", lambda **_: cores)
+    monkeypatch.setattr(command.signal, "signal", lambda *_: None)
+    command.main(["--nodes", str(nodes), "--report", str(tmp_path)])
+    assert starts == [(Plan(nodes=nodes), warns)]
+
+
+def test_free_cores_are_measured_in_other_processes() -> None:
+    assert machine_speed.free_slow_cores(processes=1) > 0
 
 
 def test_small_run_injects_every_fault_stays_consistent_and_writes_its_results(tmp_path: Path) -> None:

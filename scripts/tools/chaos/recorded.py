@@ -105,6 +105,7 @@ def draw(document: str) -> str:
     """Return `document` with its generated blocks rendered from the stored results."""
     blocks: dict[str, Callable[[], str]] = {
         "requirements": lambda: requirements_table(requirement_runs()),
+        "three_nodes": lambda: requirements_table({3: requirement_runs()[3]}),
         "targets": _targets,
         "chaos": lambda: chaos_table(storms()),
         "simulated": lambda: simulation_summary(
@@ -119,16 +120,20 @@ def requirements_table(runs: Mapping[int, Run]) -> str:
     """Render the four requirements, with one column for each number of nodes."""
     if not runs:
         return "Not recorded yet."
-    heads = ["Requirement", "Passes if", *(f"{nodes} nodes" for nodes in runs)]
+    heads = [
+        "Requirement",
+        "Passes if",
+        *(f"{nodes} nodes, version {run['release']}" for nodes, run in runs.items()),
+    ]
     lines = [f"| {' | '.join(heads)} |", "|---" * len(heads) + "|"]
     for rows in zip(*(run["requirements"] for run in runs.values()), strict=True):
         cells = [f"**{row['result']}**: {row['measured']}" for row in rows]
         lines.append(f"| {rows[0]['requirement']} | {rows[0]['condition']} | {' | '.join(cells)} |")
-    where = "; ".join(dict.fromkeys(f"version {run['release']} on {run['machine']}" for run in runs.values()))
+    where = "; ".join(dict.fromkeys(run["machine"] for run in runs.values()))
     lag_ms = max(run["generator_lag_p99_ms"] for run in runs.values())
     lines += [
         "",
-        f"Measured with {where}. The times include the load generator's own delay, {lag_ms:g} ms at p99.",
+        f"Measured on {where}. The times include the load generator's own delay, {lag_ms:g} ms at p99.",
     ]
     return "\n".join(lines)
 

@@ -20,11 +20,14 @@ from scripts.tools.chaos import recorded, records, report, targets, timeline_cha
 from scripts.tools.chaos.requirements import plain_fsync, table
 from scripts.tools.chaos.requirements.run import Outcome, Plan, run
 from scripts.tools.cluster.listeners import allow_descriptors
+from scripts.tools.machine_speed import free_slow_cores
 
 # By number of nodes. In a shorter run, the calls that are judged after one fault would meet the next.
 MIN_MINUTES = {3: 1.0, 5: 1.5}
 MAX_MINUTES = 5.0  # After that, a person's history may outgrow one page.
 DESCRIPTORS = 4096  # Each person has connections to every node. Some systems start with a limit of 256.
+# By number of nodes. With fewer free slow cores, the nodes and the load are likely to miss the limits on time.
+NEEDED_SLOW_CORES = {3: 1.5, 5: 3.5}
 NOTABLE_LAG_MS = table.P99_MS / 10
 INTERRUPTED = 130
 
@@ -34,7 +37,7 @@ def _arguments(argv: Sequence[str]) -> argparse.Namespace:
         prog="./scripts/chaos --requirements",
         description=f"{Plan.people} people make {Plan.calls_per_second:g} calls a second to a new cluster, and some race for one "
         "seat. Each node in turn is killed and returns; then the leader and a follower hang. It takes about three minutes, "
-        "and needs two idle cores.",
+        "and needs two idle cores, or four with five nodes.",
         epilog="The last line is the verdict; it exits 0 only when all four requirements passed.",
     )
     parser.add_argument(
@@ -77,6 +80,19 @@ def _arguments(argv: Sequence[str]) -> argparse.Namespace:
     except OSError as error:
         parser.error(f"--report: {error}")
     return arguments
+
+
+def _warn_of_small_machine(nodes: int) -> None:
+    free = free_slow_cores(processes=nodes + 1)
+    needed = NEEDED_SLOW_CORES[nodes]
+    if free < needed:
+        print(
+            f"This machine is probably too small or too busy for {nodes} nodes and their load:\n"
+            f"they need the speed of {needed:g} slow cores, and {free:.2f} are free.\n"
+            'The load and the limits stay the same, so "Fast" and "A hung node" may fail.\n'
+            "Stop other programs, or use a machine with more cores.",
+            flush=True,
+        )
 
 
 def _summary(plan: Plan, outcome: Outcome) -> str:
@@ -145,6 +161,7 @@ def main(argv: Sequence[str]) -> int:
         signal.signal(number, lambda *_: signal.raise_signal(signal.SIGINT))
     signal.signal(signal.SIGINT, signal.default_int_handler)  # A shell ignores it in background jobs.
     try:
+        _warn_of_small_machine(plan.nodes)
         with tempfile.TemporaryDirectory(prefix="deskraft-chaos-") as folder:
             outcome = uvloop.run(run(plan, Path(folder)))
     except KeyboardInterrupt:
