@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 import uvloop
 
-from deskraft.node.transport import mesh
+from deskraft.node.transport import dialling
 from deskraft.node.transport.connection import DialledLink
 from scripts.tools.members.mesh import Net, until
 
@@ -71,7 +71,7 @@ async def until_delivered(sender, peer):
 @pytest.mark.parametrize("turns", range(3))
 def test_pause_beyond_dial_timeout_leaves_no_closed_link_in_use(monkeypatch, turns):
     """After the pause, the handshake response and the dial timeout are handled in the same event loop iteration."""
-    monkeypatch.setattr(mesh, "HANDSHAKE_SECONDS", DIAL_SECONDS)
+    monkeypatch.setattr(dialling, "HANDSHAKE_SECONDS", DIAL_SECONDS)
     connection_made, paused = DialledLink.connection_made, []
 
     def pause_after(turns):

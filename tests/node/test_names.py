@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 import ssl
 import threading
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -17,41 +15,13 @@ from aiohttp.test_utils import RawTestServer
 from deskraft import AsyncClient, name_resolution
 from deskraft.api.server.own_names import warn_of_advertised_names
 from deskraft.client.errors import NoNodeAnswers
-from deskraft.name_resolution import MAX_THREADS_PER_NAME, Query, Resolver, is_ip
+from deskraft.name_resolution import MAX_THREADS_PER_NAME, Query, Resolver
 from deskraft.node.config.cluster_file import NodeAddress
 from deskraft.node.runtime.event_loop import NodeLoop
-from deskraft.node.transport import peer_name
-from deskraft.node.transport.peer_name import PeerName
 from scripts.tools.members.mesh import BOUND_SECONDS, Net, until
+from tests.node.support.names import names
 
-LOOPBACK = ["127.0.0.1"]
-
-
-class NameServer:
-    """Replaces `socket.getaddrinfo`. A name that is not in `ips` hangs until `give_up`; one without addresses does not exist."""
-
-    def __init__(self):
-        self.ips = {"alive.test": LOOPBACK}
-        self.calls = Counter()
-        self.give_up = threading.Event()
-
-    def __call__(self, host, port, *_, **__):
-        ips = [host] if is_ip(host) else self.ips.get(host)
-        self.calls[host] += 1
-        if ips is None:
-            self.give_up.wait()
-            ips = self.ips.get(host)
-        if not ips:
-            raise socket.gaierror(socket.EAI_AGAIN if ips is None else socket.EAI_NONAME, "no address")
-        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (ip, port)) for ip in ips]
-
-
-@pytest.fixture
-def names(monkeypatch):
-    server = NameServer()
-    monkeypatch.setattr(socket, "getaddrinfo", server)
-    yield server
-    server.give_up.set()
+__all__ = ["names"]
 
 
 @pytest.mark.parametrize(("repeat_seconds", "threads"), [(60, 1), (0, MAX_THREADS_PER_NAME)])
@@ -99,33 +69,6 @@ def test_node_loop_connects_and_verifies_name_while_other_names_hang(names):
 
     with asyncio.Runner(loop_factory=NodeLoop) as runner:
         runner.run(asyncio.wait_for(connect(), BOUND_SECONDS))
-
-
-async def test_peer_keeps_last_address_until_name_server_answers(names, monkeypatch, caplog):
-    name = PeerName("n2", "alive.test")
-    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", BOUND_SECONDS)
-    assert await name.ips() == LOOPBACK
-    del names.ips["alive.test"]
-    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", 0.01)
-    assert await name.ips() == LOOPBACK, "the look-up hangs"
-    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", BOUND_SECONDS)
-    names.give_up.set()
-    assert await name.ips() == await name.ips() == LOOPBACK, "the look-ups have timed out"
-    assert caplog.text.count("the name of n2 (alive.test) does not resolve") == 1
-    for ips in (["127.0.0.2"], []):
-        names.ips["alive.test"] = ips
-        assert await name.ips() == ips
-
-
-async def test_late_answer_serves_next_dial(names, monkeypatch):
-    monkeypatch.setattr(peer_name, "LOOK_UP_SECONDS", 0)
-    name = PeerName("n2", "slow.test")
-    assert await name.ips() == []
-    names.ips["slow.test"] = LOOPBACK
-    names.give_up.set()
-    async with asyncio.timeout(BOUND_SECONDS):
-        while await name.ips() != LOOPBACK:  # noqa: ASYNC110 - each turn is a dial
-            await asyncio.sleep(0.01)
 
 
 @pytest.mark.parametrize("host", ["alive.test", "silent.test"])

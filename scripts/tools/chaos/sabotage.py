@@ -31,7 +31,7 @@ from deskraft.node.runtime.event_loop import NodeLoop
 from deskraft.node.runtime.log_buffer import LogBuffer
 from deskraft.node.storage.wal import SegmentedLog
 from deskraft.node.storage.writer_thread import JournalWriter
-from deskraft.node.transport.peer_name import PeerName
+from deskraft.node.transport.dialling import Dialling, Route
 from deskraft.statemachine.store.idempotency import IdempotencyStore
 from deskraft.statemachine.store.occupancy import Occupancy, SeatDays
 
@@ -149,12 +149,13 @@ def blocking_log() -> None:
 
 
 def shared_look_ups() -> None:
-    """Resolve the peers' names in libuv's small pool, which the abandoned look-ups of a dead name fill."""
+    """Dial peers only by name, through libuv's small pool, which the abandoned look-ups of a dead name fill."""
 
-    async def unresolved(self: PeerName) -> list[str]:
-        return [self._host]
+    def unresolved(self: Dialling) -> list[Route]:
+        host, port = self.address
+        return [Route(host, port, ip=host)]
 
-    PeerName.ips = unresolved  # type: ignore[method-assign]  # Plant the defect.
+    Dialling._routes = unresolved  # type: ignore[method-assign]  # Plant the defect.
     del NodeLoop.create_connection
 
 
