@@ -89,6 +89,7 @@ async def diagnosis(context: RequestContext, _: None) -> web.Response:
         unlimited_spaces=_unlimited_spaces(replica.state),
         lacks_backup_schedule=not replica.state.backup_schedule,
         mail=_undelivered_mail(replica.state),
+        loopback_name=services.loopback_name,
         holiday_years=_holiday_years(replica.state),
         shifted_spaces=await shifted_spaces(replica.state, replica.now_ms()),
     )

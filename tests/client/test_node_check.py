@@ -11,7 +11,11 @@ from click.testing import CliRunner
 from deskraft.console import main
 from deskraft.node.config.cluster_file import load_config
 from deskraft.node.config.keyring import Keyring
+from scripts.tools.ports import free_port
 from tests.client.fake import free_url
+from tests.node.support.names import names
+
+__all__ = ["names"]
 
 pytestmark = pytest.mark.linux  # The nodes have several loopback addresses.
 
@@ -68,6 +72,15 @@ def test_check_requires_admin_password_for_first_start(check) -> None:
 def test_check_says_that_own_name_does_not_resolve(check) -> None:
     status, error = check(raft="n1.desks.test:7001")
     assert status == 2 and "this node's name n1.desks.test does not resolve" in error
+
+
+@pytest.mark.parametrize(("listener", "expected_status"), [("raft", 2), ("api", 0)])
+def test_check_names_bind_line_if_own_name_is_on_loopback(check, names, listener, expected_status) -> None:
+    names.ips |= {"n1.test": ["127.0.1.1"], "n2.test": ["192.0.2.2"]}
+    port = free_port()
+    status, error = check(**{listener: f"n1.test:{port}"}, raft2="n2.test:7001")
+    assert status == expected_status
+    assert "127.0.1.1" in error and f'bind: {{{listener}: "0.0.0.0:{port}"}}' in error
 
 
 def test_check_rejects_port_in_use(check) -> None:

@@ -24,6 +24,7 @@ from deskraft.node.replica import Replica
 from deskraft.node.runtime.garbage_collector import Collector
 from deskraft.node.runtime.loop_lag import LoopLag
 from deskraft.node.transport.certificates import Certificates
+from deskraft.wire.cluster import LoopbackNameView
 
 if TYPE_CHECKING:
     from deskraft.node.runtime.tracing import Tracing
@@ -74,6 +75,7 @@ class CoreServices:
     features: FeatureServices
     outbox: OutboxRunner | None = None  # The outbox runner exists only when the node runs as a process.
     backups: ScheduledBackups | None = None  # Scheduled backups exist only when the node runs as a process.
+    loopback_name: LoopbackNameView | None = None
     tracing: Tracing | None = None
     rate_limiter: RateLimiter = field(default_factory=RateLimiter)
     large_responses: LargeResponses = field(default_factory=LargeResponses)

@@ -16,8 +16,9 @@ import click
 import msgspec
 from msgspec.structs import replace
 
-from deskraft.client.cli import context
+from deskraft.client.cli import context, terminal
 from deskraft.client.doctor import Examined, Finding, examine, findings
+from deskraft.client.doctor_loopback import loopback_hint
 from deskraft.client.errors import DeskraftError
 from deskraft.client.private_files import PrivateFile
 
@@ -53,11 +54,20 @@ def doctor() -> None:
       deskraft cluster doctor
       deskraft cluster doctor --json --server https://desks.example.org
     """
-    examined: Examined = context.run(examine)
+    examined = _examine_or_advise()
     problems = findings(examined)
     context.show({"findings": problems, "nodes": examined.nodes}, *_lines(examined, problems))
     if problems:
         sys.exit(context.EXIT_REFUSED)
+
+
+def _examine_or_advise() -> Examined:
+    try:
+        return context.run(examine)
+    except SystemExit as failure:
+        if failure.code == context.EXIT_NO_NODE and (hint := loopback_hint(context.servers()[0])):
+            terminal.echo(f"{hint}.", err=True)
+        raise
 
 
 def _lines(examined: Examined, found: list[Finding]) -> Iterator[str]:
