@@ -135,6 +135,10 @@ class Replica(Protocol):
         """Return the cluster time (the median of the voters' clocks), but never less than the time of the last applied entry."""
         ...
 
+    def knows_time(self) -> bool:
+        """Return False while `now_ms` may be far off: no majority's clocks have been heard yet, or their jump is refused."""
+        ...
+
     async def execute(
         self,
         command: Command,

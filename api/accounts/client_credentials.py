@@ -76,6 +76,7 @@ async def grant(context: RequestContext, _: None) -> web.Response:
     )
     now_ms = services.replica.now_ms()
     if token is None or token.id != client_id or token.expires_at_ms <= now_ms:
+        services.require_cluster_time()
         if (claimed_token := services.replica.state.accounts.tokens.get(client_id)) is not None:
             context.note_failure("log-in-failed", claimed_token.user_id, "wrong-credentials")
         raise _api_error(

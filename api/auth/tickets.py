@@ -97,7 +97,7 @@ def write(services: Services, ticket: Ticket) -> str:
 
 
 def read(services: Services, text: str, kind: type[T]) -> T | None:
-    """Decrypt a ticket. Return None if it is forged, expired or not of the type `kind`."""
+    """Decrypt a ticket. Return None if it is forged, expired or not of the type `kind`. Raises `ApiError`."""
     try:
         plain = decrypt(
             services.secret.keys(_PURPOSE).values(), base64.urlsafe_b64decode(text + "=="), kind.__name__
@@ -105,7 +105,10 @@ def read(services: Services, text: str, kind: type[T]) -> T | None:
         ticket = None if plain is None else msgpack.decode(plain, type=kind)
     except ValueError:
         return None
-    return ticket if ticket is not None and ticket.ends_at_ms > services.replica.now_ms() else None
+    if ticket is not None and ticket.ends_at_ms <= services.replica.now_ms():
+        services.require_cluster_time()
+        return None
+    return ticket
 
 
 def s256(text: str) -> str:

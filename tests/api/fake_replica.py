@@ -136,6 +136,9 @@ class FakeReplica:
     def now_ms(self) -> int:
         return max(self.clock_ms, self.state.now_ms)
 
+    def knows_time(self) -> bool:
+        return True
+
     async def execute(
         self,
         command: Command,

@@ -9,6 +9,7 @@ import pytest
 from deskraft.node import member as member_module
 from deskraft.node.raft import log_budget
 from deskraft.node.raft.backlog_throttle import BacklogThrottle
+from deskraft.node.raft.cluster_clock import FRESH_SECONDS
 from deskraft.node.raft.membership import Change
 from deskraft.node.replica import UnavailableError
 from scripts.tools.members.harness import register
@@ -50,6 +51,18 @@ async def test_member_that_is_catching_up_refuses_requests_instead_of_holding_th
     await until(lambda: member.not_ready_because() is None, "the member has caught up")
     assert await member.read_index(BOUND_SECONDS) >= last.index
     assert "early" not in trio.users("n3")
+
+
+async def test_member_knows_the_time_only_once_it_has_heard_a_majority(trio: Trio) -> None:
+    await trio.start("n1")
+    member = trio.members["n1"]
+    await asyncio.sleep(1)
+    assert not member.knows_time()
+    await trio.start("n2")
+    await until(member.knows_time, "a majority's clocks")
+    await trio.stop("n2")
+    await asyncio.sleep(FRESH_SECONDS + 1)
+    assert member.knows_time()
 
 
 async def test_moved_member_is_dialled_at_its_address_in_the_log(trio: Trio) -> None:

@@ -115,10 +115,11 @@ async def token(context: RequestContext, _: EmptyBody) -> web.Response:
     if cookie is None:
         return empty_response(context.services.replica.applied_index)
     session_id = cookies.read(cookie)
-    now_ms = context.services.replica.now_ms()
     state = await context.read_state()
+    now_ms = context.services.replica.now_ms()
     session = state.session(session_id, now_ms) if session_id else None
     if session is None:
+        context.services.require_cluster_time()
         index = context.index or context.services.replica.applied_index
         return empty_response(index, extra=[set_cookie(context, name, "", 0, secure)])
     return await access_token_response(context, session, set_session_cookie(context, session, secure))

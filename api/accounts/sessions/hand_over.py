@@ -113,6 +113,7 @@ async def hand_over(context: RequestContext, body: HandOverBody) -> web.Response
     cookies = context.services.browser_cookies
     granted, issued_ms = cookies.unseal("grant", body.grant), cookies.unseal("challenge", body.challenge)
     state = await context.read_state()
+    context.services.require_cluster_time()
     now_ms = context.services.replica.now_ms()
     if granted is None or issued_ms is None or abs(now_ms - int(issued_ms)) > CHALLENGE_MS:
         return empty_response(context.index)
