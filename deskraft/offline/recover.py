@@ -18,6 +18,7 @@ from deskraft.offline.options import (
     read_config,
     with_config,
     with_new_members,
+    with_time_leap,
 )
 from deskraft.offline.verify import print_reports
 
@@ -57,6 +58,7 @@ def _positions(_context: click.Context, _option: click.Parameter, names: tuple[s
 )
 @click.option("--resume", is_flag=True, help="Resume the timers and background work that --skip suspended.")
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
+@with_time_leap
 @context.everywhere
 def recover(
     data_dirs: tuple[Path, ...],
@@ -67,6 +69,7 @@ def recover(
     skip: set[Position],
     resume: bool,
     yes: bool,
+    allow_time_leap: bool,
 ) -> None:
     """Rebuild a cluster from its nodes' stopped data folders.
 
@@ -80,6 +83,9 @@ def recover(
 
     Use it when most nodes have new addresses, given with --host or in cluster.yml. With the folders of a majority,
     nothing is lost, and sessions and tokens stay valid.
+
+    Use it when the cluster was stopped for over 400 days. Confirm today's date, or pass --allow-time-leap; --yes
+    alone does not permit the leap. With the folders of a majority, nothing is lost.
 
     Use --skip when every node stops at the same command or timer. Everything else is replayed, the audit log
     records the skip, and sessions and tokens stay valid. Only a step that really fails is skipped. A skipped timer
@@ -97,12 +103,14 @@ def recover(
     from deskraft.node.backup.recovery import recover as make_cluster
     from deskraft.node.backup.skipping import interrupting_hangs
     from deskraft.node.errors import StorageError
+    from deskraft.offline.leap_consent import LeapConsent
     from deskraft.offline.new_members import NewMembers
 
     if skip and resume:
         raise click.UsageError("--skip cannot be combined with --resume")
     config = read_config(config_path)
     new = NewMembers(config, members, hosts, out)
+    consent = LeapConsent(has_flag=allow_time_leap, may_ask=not yes)
     try:
         # Check for running members first: their files cannot be read, and any other finding would be misleading.
         refuse_running(data_dirs)
@@ -112,19 +120,22 @@ def recover(
         sources = folders_to_examine(data_dirs, None if is_foreign else config)
         refuse_running(sources)
         with interrupting_hangs(skip) if skip else nullcontext():
-            reports, survivor = best_survivor(sources, skip=skip, resume=resume, new_addresses=new.addresses)
+            reports, survivor = best_survivor(
+                sources, skip=skip, resume=resume, may_leap=consent.may_leap, new_addresses=new.addresses
+            )
         config = new.choose(survivor.members, survivor.state, survivor.holders)
         _refuse_running(config, [member.api for member in survivor.members.members])
         if not context.wants_json():
             print_reports(reports)
             terminal.echo("\n".join([_describe_effects(survivor), *new.describe()]))
+        leap = consent.decide(survivor.state)
         if not yes and not _confirm(config, survivor):
             context.show(
-                {**_summary(survivor), "members": sorted(config.nodes)},
+                {**_summary(survivor), "members": sorted(config.nodes), "time_leap": consent.as_json()},
                 hint="Nothing was changed. To continue, run the command again with --yes.",
             )
             sys.exit(context.EXIT_REFUSED)
-        recovered = make_cluster(survivor, config)
+        recovered = make_cluster(survivor, config, leap)
         files, next_steps = new.deliver()
     except (StorageError, OSError) as error:
         if isinstance(error, UnfitError):
@@ -138,6 +149,7 @@ def recover(
             **_summary(survivor),
             "founding": cluster.founding,
             "begins_at": cluster.index,
+            "time_leap": consent.as_json(),
             **files,
             "kept": renamed,
         },
@@ -146,6 +158,7 @@ def recover(
         *next_steps,
         "The old data folders contain personal data: delete them once the cluster works.",
     )
+    consent.report()
 
 
 def _refuse_running(config: Config, recorded: Iterable[str]) -> None:

@@ -15,6 +15,9 @@ simply be started.
 **New addresses.** A majority that has moved to new addresses cannot start, and so cannot record them. The new cluster then has
 the new addresses and every committed entry, and keeps sessions and tokens.
 
+**Old data.** A majority that was stopped for over MAX_LEAP_DAYS starts, but accepts no write. The new cluster then has every
+committed entry, and the permit to continue from today (`node.raft.time_leap`).
+
 **Uncommitted entries are kept.** The log's last entries may not have been committed. Their clients got "outcome unknown" or no
 response, so either outcome is valid, and one of them may be the only record of a confirmed booking.
 
@@ -42,6 +45,7 @@ from deskraft.node.config.cluster_file import Config, NodeAddress
 from deskraft.node.errors import StorageError
 from deskraft.node.failed_steps import RUNBOOK, Position, skip_options
 from deskraft.node.raft.membership import Configuration
+from deskraft.node.raft.time_leap import TimeLeap, leap_to_today
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.new_cluster import Made, Origin, make_members
 from deskraft.node.storage.read_only_disk import ReadOnlyDisk
@@ -133,12 +137,14 @@ def best_survivor(
     *,
     skip: Collection[Position] = (),
     resume: bool = False,
+    may_leap: bool = False,
     new_addresses: Callable[[Configuration], Mapping[str, NodeAddress]] = lambda _: {},
 ) -> tuple[list[Examined], Survivor]:
     """Replay and verify the folders of stopped members, and choose the best survivor. The folders are not modified.
 
     Raises UnfitError if no folder is intact, if the folders contradict each other, if they suffice for the old cluster to
-    continue at the `new_addresses` of its members, or if `skip` does not name exactly the failing steps.
+    continue at the `new_addresses` of its members, or if `skip` does not name exactly the failing steps. Data that is too old to
+    continue is accepted with `may_leap`, which means that the caller can permit a leap of log time.
     """
     examined: list[Examined] = []
     disks: set[tuple[str, str]] = set()  # Pairs of member id and incarnation.
@@ -181,11 +187,19 @@ def best_survivor(
     voters = survivor.members.voters
     moved = moved_members(survivor.members, new_addresses(survivor.members))
     in_place = [id_ for id_ in voters if id_ not in survivor.lost and id_ not in moved]
-    if len(in_place) >= survivor.members.majority and not skipped:
+    if len(in_place) < survivor.members.majority or skipped:
+        return examined, survivor
+    leap = leap_to_today(survivor.state)
+    if leap is None:
         raise UnfitError(
             f"nothing is lost: {' and '.join(in_place)} are a majority of the voters {', '.join(voters)}. Start them as "
             "usual, and use deskraft cluster replace or move for the others. If their own addresses have changed, "
             "repeat with --host ID=HOST for each, and --out DIR",
+            examined,
+        )
+    if not may_leap:
+        raise UnfitError(
+            f"nothing is lost, but {leap.describe()}. If that date is right, repeat with --allow-time-leap",
             examined,
         )
     return examined, survivor
@@ -266,10 +280,12 @@ def _survivor(best: Replayed, disks: Collection[tuple[str, str]]) -> Survivor:
     )
 
 
-def recover(survivor: Survivor, config: Config) -> Recovered:
+def recover(survivor: Survivor, config: Config, leap: TimeLeap | None = None) -> Recovered:
     """Create the folders of all nodes of `config` for a new cluster that starts from the survivor's state. The state is consumed.
 
-    Existing folders are not touched until all new ones are complete. Raises StorageError or OSError.
+    `leap` is the leap of log time to permit. Existing folders are not touched until all new ones are complete.
+
+    Raises StorageError or OSError.
     """
     if survivor.cluster != config.cluster:
         raise StorageError(
@@ -281,7 +297,9 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
     drafts = {node_id: target.with_name(f"{node_id}.new-{suffix}") for node_id, target in targets.items()}
     skipping.raise_version_if_needed(survivor.state)
     try:
-        new_cluster = make_members(config, drafts, survivor.state, _origin(survivor), _segments(survivor))
+        new_cluster = make_members(
+            config, drafts, survivor.state, _origin(survivor, leap), _segments(survivor)
+        )
         refuse_running(targets.values())
     except (StorageError, OSError):
         for draft in drafts.values():
@@ -303,7 +321,7 @@ def recover(survivor: Survivor, config: Config) -> Recovered:
     return Recovered(new_cluster, list(targets.values()), renamed)
 
 
-def _origin(survivor: Survivor) -> Origin:
+def _origin(survivor: Survivor, leap: TimeLeap | None) -> Origin:
     detail = f"from {survivor.node_id}, entry {survivor.index} of {survivor.at:%Y-%m-%d %H:%M:%S} UTC; lost: {', '.join(survivor.lost) or 'none'}"
     # An exception's text may quote personal data, so only its type is recorded.
     notes = [
@@ -319,6 +337,7 @@ def _origin(survivor: Survivor) -> Origin:
         keeps_sessions=survivor.keeps_sessions,
         notes=tuple(notes),
         cause=Cause.RECOVER,
+        leap=leap,
     )
 
 

@@ -17,6 +17,7 @@ from deskraft.node.config.cluster_file import DEFAULT_SNAPSHOT_EVERY_ENTRIES, Co
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.errors import FailStopError, StorageError
 from deskraft.node.member import Member
+from deskraft.node.raft.time_leap import leap_to_today
 from deskraft.node.replica import OutcomeUnknownError, OverloadedError, UnavailableError
 from deskraft.node.storage.backup import restore_cluster
 from deskraft.node.storage.backup_key import RecoveryKey
@@ -37,7 +38,7 @@ def drill(path: Path, key: RecoveryKey) -> Examined:
     try:
         with tempfile.TemporaryDirectory(prefix="deskraft-drill-") as name:
             config = _config(examined.cluster, Path(name))
-            restore_cluster(path, config, key)
+            restore_cluster(path, config, key, permit_leap=leap_to_today)
             asyncio.run(_serve(config, examined.bookings))
     except (
         StorageError,

@@ -38,6 +38,7 @@ from deskraft.node.config.cluster_file import Config
 from deskraft.node.config.keyring import Keyring, SecretError
 from deskraft.node.errors import StorageError
 from deskraft.node.raft.membership import Configuration, ConfigurationAt
+from deskraft.node.raft.time_leap import TimeLeap
 from deskraft.node.storage.backup_key import PROOF_BYTES, BackupKey, RecoveryError, RecoveryKey, seal
 from deskraft.node.storage.data_directory import holds_files
 from deskraft.node.storage.new_cluster import Origin, make_members
@@ -268,11 +269,12 @@ def restore_cluster(
     *,
     revoke_access: bool = False,
     choose_members: Callable[[Configuration, State], Config] | None = None,
+    permit_leap: Callable[[State], TimeLeap | None] = lambda _: None,
 ) -> Restored:
     """Restore a backup as a new cluster: create the data directories of all members in cluster.yml.
 
     `revoke_access` revokes the calendar feeds and kiosks in the backup. `choose_members` gets the backup's members and state,
-    and returns the configuration to use in place of `config`.
+    and returns the configuration to use in place of `config`. `permit_leap` returns the leap of log time to permit, if any.
 
     Raises StorageError or OSError. If a data directory is not empty, nothing is created.
     """
@@ -294,7 +296,7 @@ def restore_cluster(
     if revoke_access:
         detail += f"; feeds ended: {len(access.feeds)}, kiosks ended: {len(access.kiosks)}"
     cause = Cause.REVOKE_ACCESS if revoke_access else Cause.RESTORE
-    origin = Origin(head.index, head.term, "cluster-restored", detail, cause=cause)
+    origin = Origin(head.index, head.term, "cluster-restored", detail, cause=cause, leap=permit_leap(state))
     _reseal(state, config, key)
     new_cluster = make_members(config, folders, state, origin, archive_of(path, key, state))
     return Restored(head.made_at, new_cluster.founding, new_cluster.index, list(folders.values()), access)

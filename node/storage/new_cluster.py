@@ -35,6 +35,7 @@ from deskraft.node.raft.membership import (
     MemberEntry,
     encode_entry,
 )
+from deskraft.node.raft.time_leap import PERMIT_ACT, TimeLeap
 from deskraft.node.storage import data_directory
 from deskraft.node.storage.disk import RealDisk
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter
@@ -59,6 +60,7 @@ class Origin(Struct, frozen=True):
     notes: tuple[tuple[str, str, str], ...] = ()  # Additional audit records, as (act, subject, detail).
     # Selects which credentials are revoked, as a column of the revocation table.
     cause: Cause = Cause.RESTORE
+    leap: TimeLeap | None = None  # The leap of log time that the operator has permitted.
 
 
 class Made(Struct, frozen=True):
@@ -94,6 +96,9 @@ def make_members(
     audit.record(state, index, 0, "", origin.act, config.cluster, origin.detail, now_ms)
     for position, (act, subject, detail) in enumerate(origin.notes, start=1):
         audit.record(state, index, position, "", act, subject, detail, now_ms)
+    if (leap := origin.leap) is not None:
+        dates = f"from {leap.from_date} to {leap.to_date}"
+        audit.record(state, index, len(origin.notes) + 1, "", PERMIT_ACT, config.cluster, dates, now_ms)
     with ExitStack() as stack:
         disks = [stack.enter_context(closing(RealDisk(folder))) for folder in folders.values()]
         for number, data in enumerate(archive):

@@ -1,13 +1,16 @@
 """Tests that real nodes load all data from earlier releases' backups and data folders, including log entries after the snapshot."""
 
 import shutil
+import time
 from datetime import timedelta
 
 import pyotp
 import pytest
 
 from deskraft.client._async_client import Client
+from deskraft.node.backup import recovery, restore_drill
 from deskraft.node.config.cluster_file import load_config
+from deskraft.node.raft.time_leap import leap_to_today
 from deskraft.node.storage.backup import restore_cluster
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.statemachine.versions import VERSION
@@ -91,4 +94,37 @@ async def test_backup_of_earlier_release_restores_all_data(release, tmp_path):
         reads = [r for r in recording.reads_at_backup if r.user != "token" and r.path != "/admin/invitations"]
         expected = ("/sessions", "/used_at", "/invitation")
         assert not [d for d in await changed(call, reads) if not d.partition(":")[0].endswith(expected)]
+        cluster.assert_no_traceback()
+
+
+def let_years_pass(clock, monkeypatch):
+    """Advance the clock of the nodes and of this process. The other tests set it back, so that the recorded answers still hold."""
+    clock.jump(timedelta(days=3 * 365))
+    monkeypatch.setattr(time, "time_ns", lambda: int(clock.now().timestamp() * 1e9))
+
+
+@each_release
+def test_backup_of_earlier_release_passes_the_drill_years_later(release, tmp_path, monkeypatch):
+    _, clock = cluster_fixture.unpack(release, tmp_path)
+    let_years_pass(clock, monkeypatch)
+    key = RecoveryKey.from_text((tmp_path / cluster_fixture.RECOVERY_KEY).read_text())
+    assert restore_drill.drill(tmp_path / cluster_fixture.BACKUP, key).faults == []
+
+
+async def test_member_books_in_the_oldest_releases_folders_years_later(tmp_path, monkeypatch):
+    recording, clock = cluster_fixture.unpack(fixtures.releases()[0], tmp_path)
+    let_years_pass(clock, monkeypatch)
+    config = load_config(tmp_path / "cluster.yml")
+    _, survivor = recovery.best_survivor(recovery.folders_to_examine([], config), may_leap=True)
+    recovery.recover(survivor, config, leap_to_today(survivor.state))
+    async with cluster_fixture.started(tmp_path, clock) as cluster:
+        await cluster.wait_for_version(VERSION)
+        call = Caller(cluster, {})
+        await call.log_in("ada")
+        starts_at = (clock.now() + timedelta(days=1)).replace(hour=12, minute=0, second=0, microsecond=0)
+        booking = await call.post(
+            "ada", "/bookings", recording.last_booking | {"starts_at": starts_at.isoformat()}
+        )
+        assert booking["status"] == "confirmed"
+        await cluster.wait_until_equal()
         cluster.assert_no_traceback()

@@ -84,6 +84,10 @@ class AuditLog:
         if not oldest:
             del self._oldest_by_count[len(numbers)]
 
+    def newest(self) -> AuditRecord | None:
+        """Return the record that was added last, if any."""
+        return self._records.get(self.count)
+
     def before(self, number: int, limit: int) -> list[AuditRecord]:
         """Return up to `limit` records with numbers below `number`, newest first."""
         numbers = list(self._records)
