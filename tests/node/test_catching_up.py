@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node import snapshot_transfer
-from deskraft.node.raft import backlog_throttle
+from deskraft.node.raft import backlog_throttle, guards
 from deskraft.node.raft import core as core_module
 from deskraft.node.raft import guards as guard_module
 from deskraft.node.raft import log as journal_module
@@ -18,6 +18,7 @@ from deskraft.node.raft.proposals import MAX_BATCH_BYTES, MAX_COMMAND_BYTES
 from deskraft.node.raft.proposer import MAX_BYTES_IN_FLIGHT, UNSPACED_ENTRIES
 from deskraft.node.transport.connection import MAX_UNSENT_BYTES
 from scripts.tools.members.harness import Table, real_clock_afterwards, register
+from tests.node.support.controls import planted, with_and_without_fix
 
 __all__ = ["real_clock_afterwards"]
 
@@ -361,3 +362,11 @@ def test_follower_that_falls_behind_again_is_throttled_again(throttled: tuple[Ta
         table.execute("n1", number, register(f"u{number}"))
         table.run(0.05)
     assert leader.applied_index - lagging.applied_index > ENTRIES / 2
+
+
+@with_and_without_fix
+def test_unbounded_replication_window_is_detected(guarded: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(guards, "WINDOW_BYTES", WINDOW)
+    monkeypatch.setattr("deskraft.node.raft.log.MESSAGE_BYTES", MESSAGE)
+    with planted(guarded, guards, "WINDOW_BYTES", 1 << 40, "<="):
+        test_unacknowledged_entries_are_limited_to_one_window()

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import gc
+import math
 import random
 
 import pytest
 
 from deskraft.node.raft.log import NO_OP
 from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
+from deskraft.node.runtime import garbage_collector
 from deskraft.node.runtime.garbage_collector import FREEZE_ABOVE_SECONDS, Collector, settle
 from deskraft.node.storage.snapshot_files import SnapshotHead, SnapshotWriter, load
 from deskraft.statemachine.protocol import encode_batch
@@ -17,6 +19,7 @@ from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND, envelope, register
 from scripts.tools.simulator.disk import SimDisk
 from tests.node.support.collector import OBJECTS_PER_SECOND, Walked, walked
+from tests.node.support.controls import planted, with_and_without_fix
 
 __all__ = ["walked"]
 
@@ -88,3 +91,10 @@ def test_snapshot_tables_are_frozen_before_they_are_filled() -> None:
         assert not any(each is state.bookings.by_id or each is state for each in gc.get_objects())
     _, state = load(disk, name)
     assert any(each is state for each in gc.get_objects()), "elsewhere nothing is frozen"
+
+
+@pytest.mark.nightly  # Nightly only, because the test freezes the heap of its process.
+@with_and_without_fix
+def test_missing_gc_freeze_after_heap_growth_is_detected(guarded: bool, walked: Walked) -> None:
+    with planted(guarded, garbage_collector, "FREEZE_ABOVE_SECONDS", math.inf, "most"):
+        test_loaded_state_is_not_traversed_after_settle(walked)

@@ -14,7 +14,9 @@ from typing import Any
 
 import pytest
 
+from deskraft.node.storage import disk as disk_module
 from deskraft.node.storage.disk import ZERO_BLOCK_BYTES, RealDisk, RealFile
+from tests.node.support.controls import planted, with_and_without_fix
 
 Inode = tuple[int, int]
 SIZES = (1, 2, 3, 511, 512, 4096, 4097, ZERO_BLOCK_BYTES + 1)
@@ -180,3 +182,12 @@ def test_files_are_accessible_only_to_their_owner(disk: RealDisk, tmp_path: Path
     disk.create("a").close()
     assert {stat.S_IMODE(path.stat().st_mode) for path in (tmp_path / "n1").iterdir()} == {0o600}
     assert stat.S_IMODE((tmp_path / "n1").stat().st_mode) == 0o700
+
+
+@with_and_without_fix
+@pytest.mark.linux
+def test_unsynced_parent_directories_are_detected(
+    guarded: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with planted(guarded, disk_module, "_sync_parents", lambda _: None, "its own names"):
+        test_ancestors_of_new_data_directory_are_synced(tmp_path, monkeypatch)

@@ -10,6 +10,7 @@ from deskraft.node.raft.program import Program
 from deskraft.node.replica import OutcomeUnknownError, UnavailableError
 from deskraft.statemachine.versions import VERSION
 from scripts.tools.members.harness import register
+from tests.node.support.controls import planted, with_and_without_fix
 from tests.node.support.member import Trio, until
 
 
@@ -44,3 +45,10 @@ async def test_member_restarted_with_incompatible_rules_acknowledges_nothing(tmp
         assert "bob" in trio.users("n1")
     finally:
         await trio.stop()
+
+
+@pytest.mark.nightly  # Nightly only, because the test waits for a timeout.
+@with_and_without_fix
+async def test_missing_rules_compatibility_check_is_detected(guarded: bool, tmp_path: Path) -> None:
+    with planted(guarded, Program, "refusal", lambda *_: "", "a reason"):
+        await test_member_restarted_with_incompatible_rules_acknowledges_nothing(tmp_path)

@@ -25,6 +25,7 @@ from deskraft.node.raft.membership import (
     pinned,
 )
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND, Table, real_clock_afterwards, register
+from tests.node.support.controls import planted, with_and_without_fix
 
 __all__ = ["real_clock_afterwards"]
 
@@ -637,3 +638,12 @@ def test_member_rejected_by_follower_stops_after_timeout_unless_its_log_catches_
     filled.tick("n3", 0, range(1, 2), DOUBTED_SECONDS)
     with pytest.raises(NoPlaceError, match="a different disk"):
         empty.tick("n3", 0, range(1, 2), DOUBTED_SECONDS)
+
+
+@with_and_without_fix
+def test_readmitting_older_replaced_disk_is_detected(guarded: bool) -> None:
+    def welcomes(self: MemberEntry, incarnation: str) -> bool:
+        return self.incarnation in ("", incarnation) and incarnation != self.given_up.split(",")[-1]
+
+    with planted(guarded, MemberEntry, "welcomes", welcomes, "other-disk"):
+        test_all_previously_replaced_disks_are_refused()

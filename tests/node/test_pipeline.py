@@ -11,7 +11,7 @@ import pytest
 
 from deskraft.node import pipeline
 from deskraft.node.errors import FailStopError
-from deskraft.node.pipeline import OnThread, Work
+from deskraft.node.pipeline import OnThread, Pipeline, Work
 from deskraft.node.raft import consistency_check, log_budget
 from deskraft.node.raft import messages as m
 from deskraft.node.raft.membership import ConfigurationAt, bootstrap_configuration
@@ -23,6 +23,7 @@ from deskraft.node.storage.wal import frame_size_bytes
 from deskraft.statemachine.accounts.users.model import User
 from scripts.tools.members.harness import BOOTSTRAP_COMMAND as FIRST_COMMAND
 from scripts.tools.members.harness import envelope, real_clock_afterwards
+from tests.node.support.controls import planted, with_and_without_fix
 from tests.node.support.pipeline import BOOTSTRAP_COMMAND, LEADER, Bench
 
 __all__ = ["real_clock_afterwards"]
@@ -516,3 +517,9 @@ def test_new_member_fetches_no_snapshot_before_its_journal_exists() -> None:
     bench.fetch(8, data)
     bench.carry_out()
     assert bench.pipeline.snapshots_installed == 1
+
+
+@with_and_without_fix
+def test_ignored_pipeline_errors_are_detected(guarded: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    with planted(guarded, Pipeline, "fail", lambda *_: None, "0 == 1"):
+        test_error_anywhere_in_pipeline_turn_stops_member("send", monkeypatch)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from deskraft.node.raft.messages import Message, Refused
 from deskraft.node.raft.proposals import MAX_PENDING, PendingCommands
+from tests.node.support.controls import planted, with_and_without_fix
 
 
 class Desk:
@@ -51,3 +52,12 @@ def test_abandoned_commands_error_code_depends_on_whether_it_was_sent() -> None:
     assert requests.give_up(3) == "unknown", "its answer is on the way out"
     desk.tick("n2", 5.0)
     assert len(desk.sent) == 1
+
+
+@with_and_without_fix
+def test_leaked_expired_request_ids_are_detected(guarded: bool) -> None:
+    def done(self: PendingCommands, request_id: int) -> bool:
+        return self._pending.pop(request_id, None) is not None
+
+    with planted(guarded, PendingCommands, "done", done, "_unsent"):
+        test_expired_commands_are_removed_from_unsent_queue()

@@ -5,7 +5,12 @@ from __future__ import annotations
 import pytest
 
 from deskraft.node.raft.proposals import PendingCommands
+from deskraft.statemachine.keys import key_name
+from deskraft.statemachine.outcomes import Outcome
+from deskraft.statemachine.protocol import Envelope
+from deskraft.statemachine.state import State
 from scripts.tools.members.harness import Table, envelope, real_clock_afterwards, register
+from tests.node.support.controls import planted, with_and_without_fix
 from tests.node.support.replication import snapshot_into
 
 __all__ = ["real_clock_afterwards"]
@@ -58,3 +63,13 @@ def test_forwarded_command_fails_as_unknown_after_snapshot_install(
     table.crash(leader_id)
     table.run(2.0)
     assert node.failures == {99: "unknown" if guarded else "unavailable"}
+
+
+@with_and_without_fix
+def test_unchecked_idempotency_key_reuse_is_detected(guarded: bool) -> None:
+    def repeated(self: State, envelope: Envelope, _: object) -> Outcome | None:
+        known = self.idempotency.outcomes.get(key_name(envelope.scope, envelope.key))
+        return None if known is None else known.outcome
+
+    with planted(guarded, State, "repeated", repeated, "key-reused"):
+        test_outcome_in_snapshot_resolves_only_matching_pending_request()

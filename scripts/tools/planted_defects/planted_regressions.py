@@ -186,7 +186,7 @@ OWN: list[Control] = [
         "a follower is sent its whole backlog at once",
         "`WINDOW_BYTES` in `node/raft/guards.py`",
         "the window has no limit",
-        Elsewhere("tests/controls/test_regressions.py::test_unbounded_replication_window_is_detected"),
+        Elsewhere("tests/node/test_catching_up.py::test_unbounded_replication_window_is_detected"),
     ),
     Control(
         "expired-ids-kept",
@@ -194,7 +194,7 @@ OWN: list[Control] = [
         "without a leader, the ids of expired commands pile up",
         "`PendingCommands.done`",
         "the ids are kept",
-        Elsewhere("tests/controls/test_regressions.py::test_leaked_expired_request_ids_are_detected"),
+        Elsewhere("tests/node/test_requests.py::test_leaked_expired_request_ids_are_detected"),
     ),
     Control(
         "errors-of-a-turn-ignored",
@@ -202,7 +202,7 @@ OWN: list[Control] = [
         "a member keeps running after an error in a turn",
         "`Pipeline.fail`",
         "the error is ignored",
-        Elsewhere("tests/controls/test_regressions.py::test_ignored_pipeline_errors_are_detected"),
+        Elsewhere("tests/node/test_pipeline.py::test_ignored_pipeline_errors_are_detected"),
     ),
     Control(
         "dead-task-ignored",
@@ -210,7 +210,7 @@ OWN: list[Control] = [
         "a member keeps running after one of its tasks has failed",
         "`Driver._task_done`",
         "the failure is ignored",
-        Elsewhere("tests/controls/test_regressions.py::test_ignored_background_task_crash_is_detected"),
+        Elsewhere("tests/node/test_member.py::test_ignored_background_task_crash_is_detected"),
     ),
     Control(
         "no-deadline-while-halted",
@@ -218,9 +218,7 @@ OWN: list[Control] = [
         "requests never time out while a snapshot is being installed",
         "`Member._watch`",
         "deadlines are not checked",
-        Elsewhere(
-            "tests/controls/test_regressions.py::test_missing_request_deadline_on_halted_node_is_detected"
-        ),
+        Elsewhere("tests/node/test_member.py::test_missing_request_deadline_on_halted_node_is_detected"),
     ),
     Control(
         "rules-not-compared",
@@ -228,7 +226,9 @@ OWN: list[Control] = [
         "a member with different rules is admitted",
         "`Program.refusal`",
         "no member is refused",
-        Elsewhere("tests/controls/test_regressions.py::test_missing_rules_compatibility_check_is_detected"),
+        Elsewhere(
+            "tests/node/test_incompatible_release.py::test_missing_rules_compatibility_check_is_detected"
+        ),
     ),
     Control(
         "parents-not-synced",
@@ -236,7 +236,7 @@ OWN: list[Control] = [
         "a power cut loses a new data directory",
         "`RealDisk` syncs the parent directories",
         "they are not synced",
-        Elsewhere("tests/controls/test_regressions.py::test_unsynced_parent_directories_are_detected"),
+        Elsewhere("tests/node/test_disk.py::test_unsynced_parent_directories_are_detected"),
     ),
     Control(
         "growth-not-frozen",
@@ -244,7 +244,7 @@ OWN: list[Control] = [
         "a full garbage collection scans every object created since the start",
         "`Collector` freezes after a long collection",
         "objects are never frozen",
-        Elsewhere("tests/controls/test_regressions.py::test_missing_gc_freeze_after_heap_growth_is_detected"),
+        Elsewhere("tests/node/test_collector.py::test_missing_gc_freeze_after_heap_growth_is_detected"),
     ),
     Control(
         "inherited-by-key-alone",
@@ -252,7 +252,9 @@ OWN: list[Control] = [
         "a request gets the outcome of a different request with the same idempotency key",
         "`State.repeated` compares fingerprints",
         "fingerprints are not compared",
-        Elsewhere("tests/controls/test_regressions.py::test_unchecked_idempotency_key_reuse_is_detected"),
+        Elsewhere(
+            "tests/node/test_requests_during_snapshot_install.py::test_unchecked_idempotency_key_reuse_is_detected"
+        ),
     ),
     Control(
         "older-disks-forgotten",
@@ -260,6 +262,6 @@ OWN: list[Control] = [
         "a disk that was replaced earlier is admitted again",
         "`MemberEntry.given_up` lists all replaced disks",
         "only the last replaced disk is refused",
-        Elsewhere("tests/controls/test_regressions.py::test_readmitting_older_replaced_disk_is_detected"),
+        Elsewhere("tests/node/test_membership.py::test_readmitting_older_replaced_disk_is_detected"),
     ),
 ]
