@@ -193,3 +193,21 @@ async def test_front_desk_buttons_say_their_charge_before_they_act(node, open_pa
     await page.locator("dialog .danger").click()
     await expect(row(page, "alice")).to_have_attribute("data-state", "cancelled")
     assert await balance_of(node, (await node.tokens("alice"))["access_token"]) == (10, 9, None)
+
+
+async def test_walk_in_is_no_free_guest_by_accident_and_can_register_to_buy(node, open_page):
+    await sell_hours(node)
+    page = await desk(node, open_page, language="en")
+    await page.get_by_role("button", name="New booking").click()
+    dialog = page.locator("dialog[open]")
+    await dialog.locator("[name=who]").fill("Alice Petrova")
+    await expect(dialog.get_by_role("radio", name="alice", exact=True)).not_to_be_checked()
+    await dialog.locator("[name=who]").fill("Vera")
+    await submit(page)
+    await expect(dialog).to_contain_text("Choose a person from the list")
+    await expect(dialog.get_by_text("A guest is not charged")).to_be_visible()
+    await dialog.get_by_role("button", name="Register or invite").click()
+    await expect(dialog).to_contain_text("open this address")
+    await node.user("vera")
+    await dialog.get_by_role("button", name="Done").click()
+    await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
