@@ -211,3 +211,17 @@ async def test_walk_in_is_no_free_guest_by_accident_and_can_register_to_buy(node
     await node.user("vera")
     await dialog.get_by_role("button", name="Done").click()
     await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
+
+
+async def test_import_of_plain_hours_waits_for_their_unit(node, page):
+    alice = await sell_hours(node)
+    await show(page, "import?what=passes")
+    table = {"name": "hours.csv", "mimeType": "text/csv", "buffer": b"login,Hours\nalice,10\n"}
+    await page.locator("[name=file]").set_input_files(table)
+    await expect(page.get_by_label("Which unit is it?")).to_have_value("")
+    await expect(page.locator("[data-act=import]")).to_have_count(0)
+    await page.get_by_label("Which unit is it?").select_option("desk_hour")
+    await page.locator("[data-act=import]").click()
+    await expect(page.locator(".table-report .good")).to_be_visible()
+    await booked(node, alice, "A1", MONDAY, 10, 2)
+    assert await balance_of(node, alice) == (10, 8, None)

@@ -196,7 +196,7 @@ async def test_button_shows_cost_and_approval_and_a_day_without_a_pass_has_none(
     await expect(phone.day(TUESDAY)).to_contain_text("needs approval")
     await phone.tap(phone.button("Book Desk A2, 1 desk day, Tuesday"))
     await expect(phone.day(TUESDAY)).to_contain_text("waiting for approval")
-    await expect(phone.day(WEDNESDAY)).to_contain_text("pass")
+    await expect(phone.page.locator(".week-days > li", has_text="pass")).to_have_count(1)
     await expect(phone.day(WEDNESDAY).get_by_role("button")).to_have_count(0)
     await assert_accessible(phone.page)
 

@@ -1,4 +1,4 @@
-"""Warnings about rules under which users book without passes, or hold several desks for one pass.
+"""Warnings about rules under which users book without passes, pay in another unit, or hold several desks for one pass.
 
 A group's or user's limits replace the space's policy, including `passes_required`. Flat rates are set up this way, but it is
 also easy to do by accident. So the response to every change of these rules lists the users and groups that it exempts.
@@ -24,6 +24,7 @@ Warnings = list[PolicyWarningView]
 _SEVERAL_SEATS = (
     "can hold several desks at once in {}, all for one desk day. To prevent that, set one_seat_at_a_time."
 )
+_BY_DAY = "lack the desks_by_hour of {}, so a desk that needs a pass costs a desk day. To charge desk hours, set desks_by_hour there too."
 
 
 def space_warnings(state: State, rules: SpaceRules, before: SpaceRules | None = None) -> Warnings:
@@ -129,6 +130,9 @@ def _group_warnings(state: State, rules: SpaceRules) -> Iterator[PolicyWarningVi
             rules.policy.passes_required or _overrides_paying_group(state, rules, position)
         ):
             yield _exemption(rules.space_id, group=group)
+        if rules.policy.desks_by_hour and not entry.policy.desks_by_hour:
+            detail = f"The limits of the group {group.id} {_BY_DAY.format(rules.space_id)}"
+            yield PolicyWarningView("desks-by-day", detail, rules.space_id, group=group)
         if _allows_several_seats(rules, entry.policy):
             detail = f"A member of the group {group.id} {_SEVERAL_SEATS.format(rules.space_id)}"
             yield PolicyWarningView("several-seats-per-pass", detail, rules.space_id, group=group)
@@ -156,6 +160,9 @@ def _own_warnings(state: State, rules: SpaceRules, user_ids: Iterable[str]) -> I
         )
         if not policy.passes_required and (replaced.passes_required or rules.policy.passes_required):
             yield _exemption(rules.space_id, user=user)
+        if rules.policy.desks_by_hour and not policy.desks_by_hour:
+            detail = f"The limits of {user.login} {_BY_DAY.format(rules.space_id)}"
+            yield PolicyWarningView("desks-by-day", detail, rules.space_id, user=person_view(user))
         if _allows_several_seats(rules, policy):
             detail = f"{user.login} {_SEVERAL_SEATS.format(rules.space_id)}"
             yield PolicyWarningView("several-seats-per-pass", detail, rules.space_id, user=person_view(user))

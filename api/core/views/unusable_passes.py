@@ -26,6 +26,16 @@ class Spending:
         }
         self._cache: dict[object, set[Unit]] = {}
 
+    def has_hourly_desks(self) -> bool:
+        """Return whether the policy of any space, group or user prices desks by the hour."""
+        spaces = [rules for rules in self._rules.values() if not rules.retired]
+        own_limits = self._state.accounts.own_limits.values()
+        return (
+            any(rules.policy.desks_by_hour for rules in spaces)
+            or any(entry.policy.desks_by_hour for rules in spaces for entry in rules.group_policies)
+            or any(entry.policy.desks_by_hour for limits in own_limits for entry in limits.policies)
+        )
+
     def is_unusable(self, key: AccountKey) -> bool:
         """Return whether no space charges the holder in this unit.
 

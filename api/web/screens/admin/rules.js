@@ -5,7 +5,7 @@ import { el, fill, find } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { button, toast } from "../../lib/ui.js";
-import { exemptNote } from "../passes/parts.js";
+import { byDayNote, exemptNote } from "../passes/parts.js";
 import { change, changedOf, clockInput, clockOf, endClockOf, field, folded, settings, t } from "./common.js";
 import { groupLimits, zoneRules } from "./exceptions.js";
 import { MAX_DAY_PARTS, MAX_GRACE_MINUTES } from "./facts.js";
@@ -110,6 +110,7 @@ export default async function rules(body, held, redraw) {
   const content = [
     el("p", { class: "note", text: t("rulesHint") }),
     exemptNote(held.warnings),
+    byDayNote(held.warnings),
     el(
       "div",
       { on: { change: ofGroups.refresh } },

@@ -42,6 +42,15 @@ function lineText({ code, value, detail }) {
   return knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
 }
 
+/** Return whether a line asks for the unit of passes. The page needs an answer even where a script only gets a warning. */
+export const asksUnit = (line) => line.question === "unit";
+
+function questionText(line) {
+  if (line.question === "spent-passes") return t("file.spentPasses");
+  if (asksUnit(line) && line.code !== "ambiguous-unit") return t("line.unit-assumed");
+  return `${placeOf(line)}: ${lineText(line)}`;
+}
+
 export function base64Of(file) {
   return new Promise((resolve, reject) => {
     const reader = new FileReader();
@@ -91,14 +100,16 @@ export class TableFile {
     const notes = warnings.filter((line) => done || !line.question || line.question === "spent-passes");
     const waiting = held.filter((line) => done || !line.question);
     for (const line of [...lines, ...held, ...warnings].reverse())
-      if (line.question) this.questions.set(line.question, { ...line, blocks: !warnings.includes(line) });
+      if (line.question)
+        this.questions.set(line.question, { ...line, blocks: asksUnit(line) || !warnings.includes(line) });
     return el(
       "div",
       { class: "table-report" },
       errors.length > 0 &&
         el("p", { class: "bad", role: "alert", text: t("linesWrong", { count: errors.length }) }),
       errors.length > 0 && lineList(errors, t("linesWrong", { count: errors.length })),
-      errors.length < lines.length && el("p", { class: "warn", role: "alert", text: t("file.questions") }),
+      (errors.length < lines.length || (!done && warnings.some(asksUnit))) &&
+        el("p", { class: "warn", role: "alert", text: t("file.questions") }),
       lines.every((line) => line.code === "many-leavers") && counts({ ...found, ...found.skipped_by_reason }),
       !done && this.questionFields([...lines, ...held, ...warnings]),
       offer,
@@ -141,7 +152,7 @@ export class TableFile {
         const options = choices.map((name) => [name, choiceText(question, name)]);
         const chosen = answers[question] ?? (blocks ? "" : choices[0]);
         return this.select(
-          question === "spent-passes" ? t("file.spentPasses") : `${placeOf(line)}: ${lineText(line)}`,
+          questionText(line),
           `answer-${question}`,
           chosen ? options : [["", t("choice.none")], ...options],
           chosen,

@@ -197,17 +197,22 @@ function offerParts(week, day) {
 /** Return the passes that an offer costs, or "". */
 export const costText = ({ cost }) => (cost?.amount > 0 ? amountText(cost.amount, cost.unit) : "");
 
+function reasonText(week, refusal) {
+  const contact = spaceOf(week.spaceId)?.contact;
+  return refusalText(refusal.code, { ...refusal, contact, next_start: null, until: null });
+}
+
+/** Say why the member's passes do not pay for a day, or return "". The week says it once for all days with that reason. */
+export const noPassText = (week, { refusal, waiting }) =>
+  refusal?.code === "no-pass" && !waiting ? reasonText(week, refusal) : "";
+
 /** @returns {DeskParts} */
 function refusalParts(week, day) {
   const { time, refusal } = day;
   if (day.waiting) return { remark: translate("book.waiting"), notes: [] };
   if (!refusal) return { remark: translate("week.otherHours"), notes: [] };
-  const contact = spaceOf(week.spaceId)?.contact;
-  if (refusal.code !== "seat-taken")
-    return {
-      remark: refusalText(refusal.code, { ...refusal, contact, next_start: null, until: null }),
-      notes: [],
-    };
+  if (refusal.code === "no-pass") return { remark: "—", notes: [] }; // The list has `noPassText` above the row.
+  if (refusal.code !== "seat-taken") return { remark: reasonText(week, refusal), notes: [] };
   const buttons = dayButton(day, translate("week.wait"), () => week.wait(day));
   const cost = waitlistCostText({ space_id: week.spaceId });
   return { time, remark: translate("week.full"), notes: [note([cost])], buttons };

@@ -29,7 +29,7 @@ import { wish } from "../book/requests.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
 import { confirmRefund } from "../passes/refund.js";
-import { closuresBetween, costText, dayRow, isBeyondHorizon, listedDays } from "./days.js";
+import { closuresBetween, costText, dayRow, isBeyondHorizon, listedDays, noPassText } from "./days.js";
 import { everyWeek } from "./every_week.js";
 import { question } from "./question.js";
 import { todayCards } from "./today.js";
@@ -231,6 +231,9 @@ export class Week {
     for (const day of days) {
       for (const text of closuresBetween(this.space, previous, day.date))
         this.rows.set(text, before.get(text) ?? el("li", { class: "week-closed quiet", text }));
+      const noPass = noPassText(this, day);
+      if (noPass)
+        this.rows.set(noPass, before.get(noPass) ?? el("li", { class: "week-no-pass", text: noPass }));
       previous = day.date;
       const key = JSON.stringify({
         day,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from deskraft.client.cli import completion, context, hints, render
+from deskraft.client.cli.pass_amounts import amount_text
 
 if TYPE_CHECKING:
     from deskraft.client.models import WeekDay
@@ -64,8 +65,12 @@ def _offer(day: WeekDay) -> str:
     if day.offer is None or day.time is None:
         return ""
     text = f"{day.offer.seat_id} {day.time.starts_at:%H:%M}–{day.time.ends_at:%H:%M}"
-    if day.offer.cost is not None and day.offer.cost.amount:
-        text += f", day passes: {day.offer.cost.amount}"
+    if (cost := day.offer.cost) is not None and cost.unit and cost.amount:
+        text += (
+            f", day passes: {cost.amount}"
+            if cost.unit == "day"
+            else f", {amount_text(cost.amount, cost.unit)}"
+        )
     if day.offer.cancel_by:
         text += f", cancel by {day.offer.cancel_by:%Y-%m-%d %H:%M}"
     return f"{text}, needs approval" if day.offer.needs_approval else text

@@ -179,6 +179,10 @@ def import_(
         else:
             break
         options = table_reading.with_saved_answers(options, answers_file)
+    if what == "passes" and table_reading.is_interactive():
+        preview = context.run(partial(work, dry_run=True), explain)
+        questions = [line for line in preview.warnings if line.question == "unit"]
+        options = table_reading.prompt_for_answers(questions, options)
     while True:
         result = context.run(attempt, explain)
         lines = result.problem.lines if isinstance(result, Refused) else result.lines

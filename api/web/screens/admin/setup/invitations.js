@@ -87,7 +87,11 @@ export function invitations(guide) {
       ),
       !isPublic && invitation(guide.links, "members", "users", { uses }),
       invitation(guide.links, "staff", "bell", { uses: 1, staff_of: [id] }),
-      el("div", {}, button(t("setup.inviteOther"), invite)),
+      el(
+        "div",
+        {},
+        button(t("setup.inviteOther"), () => invite()),
+      ),
     ),
     async save() {
       const pending = list.querySelector("[data-act=import]");

@@ -1,0 +1,95 @@
+"""Reads the amounts of an imported row of balances, and finds their units."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from deskraft.api.booking.passes.amounts import stored_amount
+from deskraft.api.spaces.imports.reader.columns import names_plain_hours, remark_of
+from deskraft.api.spaces.imports.reader.errors import LineError, shortened
+from deskraft.api.spaces.imports.reader.table import Row
+from deskraft.api.spaces.imports.reader.vocabulary import meaning
+from deskraft.statemachine.booking.passes.units import UNITS, Unit
+
+_AMOUNT_FIELDS = {
+    "amount": None,
+    "desk_days": "day",
+    "room_hours": "room_hour",
+    "desk_hours": "desk_hour",
+}  # Maps each amount column to the unit that it implies.
+# Reject numbers with exactly three decimals, such as 1,000, because the mark could be a thousands separator.
+_QUANTITY = re.compile(r"(?P<number>\d{1,9}(?:[.,](?!\d{3}(?!\d))\d{0,20})?|[.,]\d{1,2}) ?(?P<unit>\D*)")
+
+
+class Quantity(NamedTuple):
+    """A stored amount. If its unit is only assumed, `choices` has the units that it could be, the assumed one first."""
+
+    unit: Unit
+    amount: int
+    choices: tuple[Unit, ...]
+
+
+def amount_columns(row: Row) -> list[str]:
+    """Return the fields in which the row has an amount."""
+    return [name for name in _AMOUNT_FIELDS if row.get(name) and not meaning("holder", row.get(name))]
+
+
+def quantity_of(row: Row, column: str, *, sells_desk_hours: bool) -> Quantity:
+    """Read an amount. Raises `LineError`.
+
+    Plain hours are room hours, and a plain number is days. Where desk hours are sold, the answer to the question `unit` decides.
+    """
+    match = _QUANTITY.fullmatch(row.get(column))
+    if match is None or (match["unit"] and meaning("pass_unit", match["unit"]) is None):
+        raise _invalid_amount(row, column)
+    choices = _possible_units(row, column, match["unit"])
+    if not (sells_desk_hours and _may_hold_desk_hours(row, column)):
+        choices = choices[:1]
+    choices = tuple(unit for unit in choices if unit == row.answer("unit")) or choices
+    try:
+        amount = stored_amount(choices[0], float(match["number"].replace(",", ".")))
+    except ValueError:
+        error = _invalid_amount(row, column)
+        could_be_hours = "day" in choices and len(choices) > 1
+        raise (error.asking("unit", *choices) if could_be_hours else error) from None
+    return Quantity(choices[0], amount, choices if len(choices) > 1 else ())
+
+
+def _possible_units(row: Row, column: str, cell_unit: str) -> tuple[Unit, ...]:
+    """Return the units that fit the column's heading, the `unit` column and the cell itself, the default first."""
+    if row.get("unit") and meaning("pass_unit", row.get("unit")) is None:
+        raise row.error(
+            "unit", "invalid-unit", f"{shortened(row.get('unit'))!r} is none of {', '.join(UNITS)}"
+        )
+    heading = row.table.heading(column)
+    remark = remark_of(heading)
+    names = {meaning("pass_unit", text) for text in (cell_unit, row.get("unit"), remark)}
+    names.add("hour" if column == "room_hours" and names_plain_hours(heading) else _AMOUNT_FIELDS[column])
+    names.discard(None)
+    if remark and not names:
+        if row.answer("unit") not in UNITS:
+            detail = f"{remark!r} is neither days nor hours: choose the unit of this column"
+            raise row.error(column, "ambiguous-unit", detail, remark).asking("unit", *UNITS)
+        names = {row.answer("unit")}
+    units = tuple(
+        unit for unit, traits in UNITS.items() if names <= ({unit} if traits.per_date else {unit, "hour"})
+    )
+    if not units:
+        raise row.error(column, "units-differ", "the row names two different units for this amount")
+    return units
+
+
+def _may_hold_desk_hours(row: Row, column: str) -> bool:
+    """Return whether the question `unit` is about this column. A table has one such column at most."""
+    fields = row.table.header.fields
+    if "desk_hours" in fields:
+        return False
+    has_plain_hours = "room_hours" in fields and names_plain_hours(row.table.heading("room_hours"))
+    has_unknown_unit = "amount" in fields and remark_of(row.table.heading("amount"))
+    return column == ("room_hours" if has_plain_hours and not has_unknown_unit else "amount")
+
+
+def _invalid_amount(row: Row, column: str) -> LineError:
+    detail = f"{shortened(row.get(column))!r} is not a number of whole days, or of hours such as 1.5"
+    return row.error(column, "invalid-amount", detail)
