@@ -13,7 +13,7 @@ from deskraft.wire.groups import GroupNameView
 from deskraft.wire.spaces import PolicyWarningView
 
 KnownCause = Annotated[
-    str, known("moved", "unavailable", "staff", "declined", "promotion", "erased", "carried")
+    str, known("moved", "unavailable", "staff", "declined", "promotion", "erased", "carried", "import")
 ]
 Amount = int | float
 PaysFor = Literal["own-month", "any-date"]

@@ -1,5 +1,7 @@
 """Browser tests of an owner's work: the front desk sells passes, balances follow, and the month is closed."""
 
+import re
+
 import openpyxl
 
 from tests.api.support.admin_spaces import HQ, good
@@ -163,14 +165,17 @@ async def test_balance_follows_a_booking_and_months_end_lists_it(node, page, tmp
     await expect(page.locator(".person-passes")).to_contain_text("2 desk days")
 
     await show(page, f"month?month={MONDAY[:7]}")
-    await expect(page.locator("[data-row=member] > *")).to_have_text(["alice", "2", "", "1 desk day", ""])
+    await expect(page.locator("[data-row=member] > *")).to_have_text(
+        ["alice", "2", "", "1 desk day", "", re.compile("Pack: 3 desk days")]
+    )
     await assert_accessible(page)
     async with page.expect_download() as saved:
         await page.get_by_role("button", name="Download for Excel").click()
     await (await saved.value).save_as(tmp_path / "month.xlsx")
-    assert openpyxl.load_workbook(tmp_path / "month.xlsx").active["D2"].value == 2
+    cells = dict(zip(*openpyxl.load_workbook(tmp_path / "month.xlsx").active.values, strict=True))
+    assert (cells["Desk hours"], cells["Pack: Desk days"]) == (2, 3)
     await page.locator("[name=month]").select_option("2026-10")
-    await expect(page.locator(".admin-month")).to_have_text("There are no bookings in this month.")
+    await expect(page.locator(".admin-month")).to_have_text("There are no bookings or sales in this month.")
 
 
 async def test_front_desk_buttons_say_their_charge_before_they_act(node, open_page):

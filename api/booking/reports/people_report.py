@@ -1,9 +1,11 @@
-"""The report by person (JSON, CSV or a workbook). `people_tally` counts; this module puts names to the counts."""
+"""The report by person (JSON, CSV or a workbook). `people_tally` and `sales_tally` count; this module puts names to the counts."""
 
 from __future__ import annotations
 
 from collections import defaultdict
+from datetime import date
 from operator import itemgetter
+from typing import NamedTuple
 
 from aiohttp import web
 from msgspec.structs import asdict
@@ -11,33 +13,48 @@ from msgspec.structs import asdict
 from deskraft.api.auth.handlers import require_admin
 from deskraft.api.auth.request_context import RequestContext
 from deskraft.api.booking.reports.booking_report import PERIOD, chosen_spaces
+from deskraft.api.booking.reports.people_table import LANGUAGE, people_table
 from deskraft.api.booking.reports.people_tally import PeopleTally, Usage
+from deskraft.api.booking.reports.sales_tally import Sale, SalesTally
 from deskraft.api.booking.reports.utilisation import span_of
+from deskraft.api.core.local_time import optional_date
 from deskraft.api.core.routing.routes import Routes
-from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, table_response, wants_table
+from deskraft.api.core.spreadsheet import DELIMITER, FORMAT, TABLE_TYPES, wants_table
 from deskraft.api.core.transport.pacing import paced
 from deskraft.api.core.transport.responses import json_response
 from deskraft.api.core.views.people import person_view, search_key
 from deskraft.node.archive.columns import person_key
+from deskraft.statemachine.accounts.users.model import ERASED, User
 from deskraft.statemachine.accounts.users.rules import is_erased
+from deskraft.statemachine.booking.passes.model import AccountKey
 from deskraft.statemachine.booking.passes.units import in_units
 from deskraft.statemachine.state import State
 from deskraft.wire.bookings import PersonView
-from deskraft.wire.people_report import PeopleReportView, PersonUsageView, UsageView
+from deskraft.wire.groups import GroupNameView
+from deskraft.wire.people_report import PeopleReportView, PersonUsageView, SaleView, UsageView
 
-ROW_KINDS = ("member", "guest", "anonymous")  # In the order of the rows.
+ROW_KINDS = ("member", "group", "guest", "anonymous")  # In the order of the rows.
 
-_Person = tuple[str, str, PersonView | None]  # A row's kind, name and user.
-_ANONYMOUS: _Person = ("anonymous", "", None)
+
+class _Person(NamedTuple):
+    """The subject of a row."""
+
+    kind: str
+    name: str
+    user: PersonView | None = None
+    group: GroupNameView | None = None
+
+
+_ANONYMOUS = _Person("anonymous", "")
 
 ROUTES = Routes()
 
 
 @ROUTES.get(
     "/api/v1/admin/reports/people",
-    "Report booked hours, charges and no-shows by person",
+    "Report booked hours, charges, no-shows and sales by person",
     {200: PeopleReportView},
-    query=(*PERIOD, FORMAT, DELIMITER),
+    query=(*PERIOD, FORMAT, DELIMITER, LANGUAGE),
     problems=("forbidden", "unknown-space"),
     other_media_types=TABLE_TYPES,
 )
@@ -45,15 +62,23 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
     """Hours and charges count on the local date that was booked, whenever the booking was made. A no-show has no hours, but
     keeps its charge. Fixed desks are not counted.
 
+    Sales count for their holder, on the `local_date` of the ledger's file. A group's row has only sales. A report on one of
+    several spaces has none.
+
     Guests with the same name share a row. Guests whose names are deleted, erased accounts and bookings beyond the retention
     period share the row of the kind `anonymous`.
     """
     state, _user = await require_admin(context)
     first, last = context.query["from"], context.query["to"]
-    tally = PeopleTally(state, [span_of(space, first, last) for space in chosen_spaces(context, state)])
+    spaces = chosen_spaces(context, state)
+    tally = PeopleTally(state, [span_of(space, first, last) for space in spaces])
+    sales = SalesTally(state)
+    has_sales = len(spaces) == len(state.spaces.by_id)
     with context.services.concurrency.report():
         await tally.count(context.services.replica.archive, first, last)
-        total, rows = await _total_and_rows(state, tally)
+        if has_sales:
+            await sales.count(first, last)
+        total, rows = await _total_and_rows(state, tally, sales)
     view = PeopleReportView(
         context.query.get("space_id"),
         first.isoformat(),
@@ -61,24 +86,39 @@ async def people_report(context: RequestContext, _: None) -> web.Response:
         total,
         rows,
         tally.charges_incomplete,
+        has_sales,
+        sales.is_incomplete,
     )
     if wants_table(context):
-        return await _table(context, view)
+        return await people_table(context, view)
     return json_response(view, context.index)
 
 
-async def _total_and_rows(state: State, tally: PeopleTally) -> tuple[UsageView, list[PersonUsageView]]:
+async def _total_and_rows(
+    state: State, tally: PeopleTally, sales: SalesTally
+) -> tuple[UsageView, list[PersonUsageView]]:
     people = await _named_people(state, tally)
     total = Usage()
     merged: dict[_Person, Usage] = defaultdict(Usage)
     async for key, usage in paced(tally.by_person.items()):
         if not usage.is_empty():
             merged[people.get(key, _ANONYMOUS)].add(usage)
-            total.add(usage)
+    items: dict[_Person, list[Sale]] = defaultdict(list)
+    async for account_key, account_sales in paced(sales.by_account.items()):
+        holder = _holder(state, account_key)
+        items[holder] += account_sales
+        for sale in account_sales:
+            merged[holder].sold[sale.kind, sale.unit] += sale.amount
     rows = []
-    async for (kind, name, user), usage in paced(merged.items()):
-        order = ROW_KINDS.index(kind), search_key(name), user.login if user else name
-        rows.append((order, PersonUsageView(**asdict(_view(usage)), kind=kind, name=name, user=user)))
+    async for person, usage in paced(merged.items()):
+        total.add(usage)
+        order = (
+            ROW_KINDS.index(person.kind),
+            search_key(person.name),
+            person.user.login if person.user else person.name,
+        )
+        sale_views = [_sale_view(sale) for sale in sorted(items[person])]
+        rows.append((order, PersonUsageView(**asdict(_view(usage)), **person._asdict(), sales=sale_views)))
     return _view(total), [row for _, row in sorted(rows, key=itemgetter(0))]
 
 
@@ -88,11 +128,31 @@ async def _named_people(state: State, tally: PeopleTally) -> dict[int, _Person]:
     async for user in paced(list(state.accounts.users.values())):
         key = person_key(user.id)
         if key in tally.by_person and not is_erased(user):
-            people[key] = ("member", user.display_name or user.login, person_view(user))
+            people[key] = _member(user)
     async for details in paced(list(state.bookings.details.values())):
         if details.guest:
-            people[person_key(details.booking_id)] = ("guest", details.guest, None)
+            people[person_key(details.booking_id)] = _Person("guest", details.guest)
     return people
+
+
+def _member(user: User) -> _Person:
+    return _Person("member", user.display_name or user.login, person_view(user))
+
+
+def _holder(state: State, key: AccountKey) -> _Person:
+    """Return the holder of an account. A deleted group is named by its id, as in the ledger's file."""
+    if key.group_id:
+        group = None if key.user_id == ERASED else state.accounts.groups.get(key.group_id)
+        name = group.name if group else key.group_id
+        return _Person("group", name, group=GroupNameView(key.group_id, name))
+    user = state.accounts.users.get(key.user_id)
+    return _ANONYMOUS if user is None or is_erased(user) else _member(user)
+
+
+def _sale_view(sale: Sale) -> SaleView:
+    day = date.fromordinal(sale.day).isoformat()
+    amount = in_units(sale.unit, sale.amount)
+    return SaleView(day, sale.kind, sale.unit, amount, optional_date(sale.until), sale.reason or None)
 
 
 def _view(usage: Usage) -> UsageView:
@@ -103,15 +163,5 @@ def _view(usage: Usage) -> UsageView:
         charged_room_hours=in_units("room_hour", usage.charged["room_hour"]),
         charged_days=usage.charged["day"],
         no_shows=usage.no_shows,
+        **{f"{kind}_{unit}s": in_units(unit, amount) for (kind, unit), amount in usage.sold.items()},
     )
-
-
-async def _table(context: RequestContext, view: PeopleReportView) -> web.Response:
-    figures = UsageView.__struct_fields__
-    remark = "charges may be incomplete" if view.charges_incomplete else ""
-    cells = (
-        [row.name, row.user and row.user.login, row.kind, *(getattr(row, name) for name in figures), remark]
-        for row in view.rows
-    )
-    columns = ("name", "login", "kind", *figures, "remark")
-    return await table_response(context, f"people-{view.first_date}-{view.last_date}", columns, cells)

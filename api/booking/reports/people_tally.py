@@ -13,6 +13,7 @@ from deskraft.node.archive.columns import HOUR_MS, NO_PERSON, Batch, person_key
 from deskraft.node.archive.reader import ArchiveReader
 from deskraft.node.booking_statistics import Span, all_batches
 from deskraft.statemachine.booking.passes.model import LedgerLine
+from deskraft.statemachine.booking.passes.units import Unit
 from deskraft.statemachine.limits import MAX_LEDGER_LINES
 from deskraft.statemachine.record import CELL_MINUTES, CELL_MS
 from deskraft.statemachine.state import State
@@ -20,12 +21,13 @@ from deskraft.statemachine.state import State
 
 @dataclass(slots=True)
 class Usage:
-    """One person's counts. `charged` has stored amounts by unit, net of refunds."""
+    """One person's counts. `charged` has stored amounts by unit, net of refunds, and `sold` by kind of sale and unit."""
 
     desk_minutes: int = 0
     room_minutes: int = 0
     no_shows: int = 0
     charged: Counter[str] = field(default_factory=Counter)
+    sold: Counter[tuple[str, Unit]] = field(default_factory=Counter)
 
     def add(self, other: Usage) -> None:
         """Add another person's counts."""
@@ -33,6 +35,7 @@ class Usage:
         self.room_minutes += other.room_minutes
         self.no_shows += other.no_shows
         self.charged.update(other.charged)
+        self.sold.update(other.sold)
 
     def is_empty(self) -> bool:
         """Return whether all counts are zero, as after a booking that was cancelled and refunded."""

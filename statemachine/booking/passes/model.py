@@ -15,7 +15,7 @@ LineKind = Literal[
     "granted", "corrected", "spent", "refunded", "expired", "plan-changed", "plan-stopped", "advanced"
 ]
 # The reason for a ledger line; empty for an ordinary booking, cancellation or expiry.
-Cause = Literal["", "moved", "unavailable", "staff", "declined", "promotion", "erased"]
+Cause = Literal["", "moved", "unavailable", "staff", "declined", "promotion", "erased", "import"]
 NEVER_MS = 1 << 62  # The expiry time of passes that never expire.
 # The `account_number` of passes that stand for a payment outside Deskraft. No account has it.
 PAID_ELSEWHERE = 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from deskraft.statemachine import gates
 from deskraft.statemachine.accounts.audit import rules as audit
 from deskraft.statemachine.booking import policies
 from deskraft.statemachine.booking.passes import bills
@@ -242,6 +243,8 @@ def adjust(transaction: Transaction, actor_id: str, item: Adjustment) -> LedgerL
     if not lot.amount:
         return None
     facts = {"by_user_id": actor_id, "reason": item.reason}
+    if item.kind == "set" and transaction.tables.version >= gates.IMPORTED_BALANCES_MARKED:
+        facts["cause"] = "import"
     if lot.amount > 0:
         kind: LineKind = "corrected" if item.kind == "correct" else "granted"
         refusal = _credit(transaction, account, lot, kind, **facts)

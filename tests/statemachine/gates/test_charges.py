@@ -218,3 +218,10 @@ def test_moved_booking_changes_to_its_own_month_from_rules_version_9(version: in
     assert world.admin(replace(plan, pays_for="own-month") if version > 8 else plan).ok
     move(world, "second", 9)
     assert valid_until(world, "second") == last_day
+
+
+@pytest.mark.parametrize(("version", "cause"), [(8, ""), (9, "import")])
+def test_imported_balance_is_marked_from_rules_version_9(version: int, cause: str) -> None:
+    world = selling(version)
+    assert world.admin(AdjustPasses((Adjustment("set", ANN, Lot(12)),))).ok
+    assert [line.cause for line in world.state.passes.ledger.values()] == ["", cause]

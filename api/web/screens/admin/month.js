@@ -1,15 +1,15 @@
-// The month's end screen: one table of booked hours, charges and no-shows by person, which is also a workbook.
+// The month's end screen: one table of booked hours, charges, no-shows and sales by person, which is also a workbook.
 
 import { load } from "../../lib/components.js";
 import { choice, el, fill, setOptions } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
-import { locale, translate } from "../../lib/i18n.js";
+import { language, locale, translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { amountText } from "../../lib/pass_amounts.js";
 import { api } from "../../lib/requests.js";
 import { note } from "../../lib/route.js";
 import { dataTable, tableRow } from "../../lib/table.js";
-import { daysAfter, today, zoneHere } from "../../lib/time.js";
+import { daysAfter, inWords, today, zoneHere } from "../../lib/time.js";
 import { button, empty } from "../../lib/ui.js";
 import { field, frame, href, readSpaces, spaceChoices, t } from "./common.js";
 
@@ -33,20 +33,42 @@ function monthChoice(asked) {
   return choice(options, chosen, { name: "month" });
 }
 
-function personCell({ user, name }) {
+function personCell({ kind, user, name }) {
   if (!name) return t("month.anonymous");
-  if (!user) return [name, el("small", { text: translate("desk.guest") })];
+  if (!user) return [name, el("small", { text: t(`month.kind.${kind}`) })];
   const link = el("a", { href: href("people", { id: user.id }), text: name });
   return [link, name !== user.login && el("small", { text: user.login })];
 }
 
 const numberText = (value) => (value ? value.toLocaleString(locale(), { maximumFractionDigits: 2 }) : "");
 
+const signedText = (amount, unit) => (amount < 0 ? "−" : "") + amountText(amount, unit);
+
 const chargedText = (usage) =>
   Object.entries(CHARGES)
     .filter(([name]) => usage[name])
-    .map(([name, unit]) => (usage[name] < 0 ? "−" : "") + amountText(usage[name], unit))
+    .map(([name, unit]) => signedText(usage[name], unit))
     .join(", ");
+
+function saleItem({ kind, unit, amount, date, until, reason }) {
+  const dates = [date, until].filter(Boolean).map((day) => inWords(day, { day: "numeric", month: "short" }));
+  const details = [dates.join(" – "), reason].filter(Boolean).join(" · ");
+  const text = `${t(`month.sale.${kind}`)}: ${signedText(amount, unit)} `;
+  return el("li", { data: { sale: kind } }, text, details && el("small", { text: details }));
+}
+
+/** Return one sum for each kind and unit that the rows have sold. */
+function totalSales(rows, total) {
+  const sales = new Map(rows.flatMap((row) => row.sales).map((sale) => [`${sale.kind}_${sale.unit}s`, sale]));
+  return Object.keys(total)
+    .filter((name) => sales.has(name))
+    .map((name) => ({ kind: sales.get(name).kind, unit: sales.get(name).unit, amount: total[name] }));
+}
+
+const soldCell = (sales) =>
+  el("td", {}, sales.length > 0 && el("ul", { class: "plain" }, sales.map(saleItem)));
+
+const hasSold = (rows) => rows.some((row) => row.sales?.length);
 
 function table({ rows, total }) {
   const headings = [t("month.deskHours"), t("month.roomHours"), t("month.charged"), t("noShows")];
@@ -58,12 +80,15 @@ function table({ rows, total }) {
       chargedText(usage),
       numberText(usage.no_shows),
     ].map((text, column) => el("td", { text, data: { label: headings[column] } }));
+  const showsSales = hasSold(rows);
+  const line = (kind, name, usage, sales) =>
+    tableRow([name, ...cells(usage), ...(showsSales ? [soldCell(sales)] : [])], { data: { row: kind } });
   return dataTable(
     t("month"),
-    [t("month.person"), ...headings],
+    [t("month.person"), ...headings, ...(showsSales ? [t("month.sold")] : [])],
     [
-      ...rows.map((row) => tableRow([personCell(row), ...cells(row)], { data: { row: row.kind } })),
-      tableRow([t("month.total"), ...cells(total)], { data: { row: "total" } }),
+      ...rows.map((row) => line(row.kind, personCell(row), row, row.sales)),
+      line("total", t("month.total"), total, showsSales && totalSales(rows, total)),
     ],
   );
 }
@@ -76,7 +101,9 @@ function show(container, parameters) {
     to: dayBefore(monthAfter(month.value)),
     space_id: space.value,
   });
-  const save = button(t("saveWorkbook"), () => saveExport(PATH, query(), `month-${month.value}`, "xlsx"));
+  const save = button(t("saveWorkbook"), () =>
+    saveExport(PATH, { ...query(), headings: language() }, `month-${month.value}`, "xlsx"),
+  );
   const body = frame(container, "month", [save]);
   const shown = el("section", { class: "stack admin-month" });
   const live = new LiveData(shown, {
@@ -86,9 +113,12 @@ function show(container, parameters) {
       fill(
         shown,
         report.charges_incomplete && el("p", { class: "warn", text: t("month.incomplete") }),
+        report.sales_incomplete && el("p", { class: "warn", text: t("month.salesIncomplete") }),
+        report.has_sales === false && el("p", { class: "note", text: t("month.noSales") }),
         report.rows.length
           ? [table(report), el("p", { class: "note", text: t("month.hint") })]
           : empty(t("month.empty")),
+        hasSold(report.rows) && el("p", { class: "note", text: t("month.soldHint") }),
       ),
   });
   const change = () => {

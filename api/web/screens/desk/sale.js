@@ -16,7 +16,8 @@ import { grantFields } from "../passes/grant_fields.js";
 const PASSES = "/api/v1/admin/passes";
 
 /** Return the least amount that makes a cost affordable. Hours are sold in quarters. */
-const shortfallOf = ({ amount, balance }) => Math.ceil(Math.round((amount - balance) * 60) / 15) / 4;
+const shortfallOf = ({ amount, balance, left = balance }) =>
+  Math.ceil(Math.round((amount - left) * 60) / 15) / 4;
 
 async function hasOwnPlan(userId, unit) {
   const { items } = await api.get(PASSES, { user_id: userId });
