@@ -177,7 +177,14 @@ def page_texts(language: str) -> set[str]:
 
 @pytest.mark.parametrize(
     ("name", "language"),
-    [("guide.en.md", "en"), ("guide.ru.md", "ru"), ("privacy.md", "en"), ("privacy.md", "ru")],
+    [
+        ("guide.en.md", "en"),
+        ("guide.ru.md", "ru"),
+        ("owner.en.md", "en"),
+        ("owner.ru.md", "ru"),
+        ("privacy.md", "en"),
+        ("privacy.md", "ru"),
+    ],
 )
 def test_bold_labels_in_guides_exist_in_web_ui(name: str, language: str) -> None:
     """A guide that quotes an outdated button label would send users looking for a button that does not exist."""
