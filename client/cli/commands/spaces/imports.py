@@ -194,6 +194,8 @@ def import_(
     table_reading.with_saved_answers(table_reading.by_heading(options, result.reading), answers_file)
     table_reading.report(result)
     summary = table_reading.summary(result, of_people=what == "people")
+    if what == "passes" and (unit := options.answers.get("unit")):
+        summary.append(f"Your answer for amounts of an unclear unit: {unit}.")
     if invite and not dry_run:
         invitations = _invite(language, summary)
         summary += personal_invitations.report(invitations, links_file)
