@@ -204,7 +204,9 @@ async def test_staff_can_grant_and_correct_passes_and_export_ledger(office: Offi
     assert await office.totals("granted", "corrected", "balance") == [2.5, -2, 0.5]
     rows = (await (await node.get(PASSES + "/ledger?format=csv", clerk)).text()).splitlines()
     assert (
-        len(rows) == 3 and ",corrected,alice,,room_hour,-2,0.5," in rows[2] and rows[2].endswith(",'=typo,,")
+        len(rows) == 3
+        and ",corrected,alice,,room_hour,-2,0.5," in rows[2]
+        and rows[2].endswith(",'=typo,,,2026-11-22")
     )
 
 

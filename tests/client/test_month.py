@@ -35,6 +35,7 @@ def test_month_prints_its_rows_and_saves_a_workbook(shell, node, tmp_path):
     assert node.asked(CALL)[0].query == {"from": "2028-02-01", "to": "2028-02-29"}
     assert "[b]Ada (guest) 2.33 0 3 desk hours, 1 desk day 1 Names deleted" in " ".join(result.stdout.split())
     assert "Acme (group)" in result.stdout and "2028-02-03 plan: 9 desk days" in result.stdout
+    assert "until 2028-03-02" in result.stdout
     assert "Charges may be missing" in result.stderr
     node.on(CALL, lambda: web.Response(body=b"workbook"))
     assert shell("month", "2028-02", "--xlsx", str(tmp_path / "m.xlsx")).exit_code == 0

@@ -117,7 +117,7 @@ async def _total_and_rows(
             search_key(person.name),
             person.user.login if person.user else person.name,
         )
-        sale_views = [_sale_view(sale) for sale in sorted(items[person])]
+        sale_views = [_sale_view(sale) for sale in sorted(items[person], key=lambda sale: sale.day)]
         rows.append((order, PersonUsageView(**asdict(_view(usage)), **person._asdict(), sales=sale_views)))
     return _view(total), [row for _, row in sorted(rows, key=itemgetter(0))]
 

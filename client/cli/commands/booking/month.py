@@ -90,7 +90,8 @@ def _cells(usage: Usage) -> list[str]:
 
 
 def _sale_text(sale: SaleView) -> str:
-    return f"{sale.date} {_sold_text(sale.kind, sale.amount, sale.unit)}"
+    remarks = [f"  {text}" for text in (sale.until and f"until {sale.until}", sale.reason) if text]
+    return "\n".join([f"{sale.date} {_sold_text(sale.kind, sale.amount, sale.unit)}", *remarks])
 
 
 def _sold_text(kind: str, amount: float, unit: str) -> str:
