@@ -183,7 +183,8 @@ def _hide_templates(script: str) -> tuple[str, list[str]]:
     code: list[str] = []
     templates: list[str] = []
     copied = position = 0
-    while token := _CODE_TOKEN.search(script, position):
+    last_backtick = script.rfind("`")
+    while position <= last_backtick and (token := _CODE_TOKEN.search(script, position)):
         position = token.end()
         if token[0] == "`":
             position = _end_of_template(script, position)
