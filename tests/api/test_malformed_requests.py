@@ -3,10 +3,17 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import random
+from collections.abc import Iterator
+from typing import Any
 
+import msgspec
 import pytest
 
+from deskraft.api.app import API_ROUTES
+from deskraft.api.core.problems import ApiError
+from deskraft.api.core.routing.json_body import decode_body
 from tests.api.conftest import Node, expect_problem
 
 ODD = [
@@ -27,6 +34,15 @@ ODD = [
     b'"',
     b"<",
     b"A" * 3000,
+]
+UNDECODABLE = [
+    r'"\ud83d"',
+    r'["\ude00"]',
+    r'{"\ud83d": 1}',
+    r'[{"\ud83d": 1}]',
+    r'{"id": "\ud83d"}',
+    "1e999",
+    "9" * 5000,
 ]
 TARGETS = [
     b"/history?%s=1",
@@ -151,3 +167,30 @@ async def test_control_characters_are_rejected_in_names_but_not_passwords(node: 
         "/api/v1/admin/spaces/hq", json={"name": "Крыша 👩‍💻"}, headers={"Authorization": f"Bearer {admin}"}
     )
     assert emoji.status == 200
+
+
+async def test_half_an_emoji_in_a_number_field_is_named(node: Node) -> None:
+    body = rb'{"seat": "A1", "date": "2026-12-01", "time": "10:00", "slots": "\ud83d"}'
+    problem = await expect_problem(await node.post("/book", body, await node.user()), 422, "invalid-body")
+    assert [error["pointer"] for error in problem["errors"]] == ["/slots"]
+
+
+def _with_one_hole(value: Any) -> Iterator[Any]:
+    """Yield copies of a JSON value in which one part, at any depth, is the string HOLE."""
+    yield "HOLE"
+    if isinstance(value, dict):
+        for name, item in value.items():
+            yield from (value | {name: changed} for changed in _with_one_hole(item))
+    elif isinstance(value, list) and value:
+        yield from ([changed] for changed in _with_one_hole(value[0]))
+
+
+@pytest.mark.parametrize("value", UNDECODABLE, ids=lambda value: value[:20])
+def test_undecodable_value_in_any_field_is_the_callers_error(value: str) -> None:
+    examples = {call.body: call.example or {} for call in API_ROUTES if call.body is not None}
+    for kind, example in examples.items():
+        each_field = (example | {field.encode_name: "HOLE"} for field in msgspec.structs.fields(kind))
+        for body in (*each_field, *_with_one_hole(example)):
+            with pytest.raises(ApiError) as refusal:
+                decode_body(json.dumps(body).replace('"HOLE"', value).encode(), kind)
+            assert json.loads(refusal.value.encode())["status"] in (400, 422)

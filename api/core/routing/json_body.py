@@ -42,7 +42,7 @@ def decode_body(data: bytes, kind: type[B]) -> B:
     """Decode a JSON body as `kind`. Raises `ApiError` with 400 or 422."""
     try:
         body: B = _decoder(kind).decode(data)
-    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+    except (msgspec.MsgspecError, ValueError, OverflowError, RecursionError):
         raise _api_error(data, kind) from None
     # The second parse rejects invisible characters and duplicate keys, of which msgspec silently keeps the last.
     body.__dict__["sent"] = _parse_strictly(data)
@@ -134,7 +134,9 @@ def _api_error(data: bytes, kind: type[Body]) -> ApiError:
             continue
         try:
             msgspec.convert(parsed[name], field.type)
-        except (msgspec.ValidationError, RecursionError) as error:
+        except UnicodeError:
+            errors.append((_pointer_step(name), "contains a string that is not valid Unicode"))
+        except (msgspec.ValidationError, ValueError, OverflowError, RecursionError) as error:
             message = str(error)
             tail = _TAIL.search(message)
             pointer = _pointer_step(name) + (_pointer(tail[1]) if tail else "")
