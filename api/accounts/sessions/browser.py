@@ -66,7 +66,7 @@ ROUTES = Routes()
         "sso-not-allowed",
         "one-time-password-ended",
     ),
-    example={"login": "ada", "password": "a long pass phrase"},
+    example={"login": "grace", "password": "a long pass phrase"},
 )
 async def sign_in(context: RequestContext, body: SignInBody) -> web.Response:
     """Opens a session and stores it in an HttpOnly cookie.

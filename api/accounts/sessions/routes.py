@@ -73,7 +73,7 @@ ROUTES = Routes()
         "too-many-users",
         "no-room",
     ),
-    example={"login": "ada", "password": "a long pass phrase"},
+    example={"login": "grace", "password": "a long pass phrase"},
 )
 async def register(context: RequestContext, body: RegisterBody) -> web.Response:
     """A login has 3 to 64 characters: letters of one script (Latin or Cyrillic), digits and `. _ @ + -`. Case and look-alike
@@ -158,7 +158,7 @@ def names_here(context: RequestContext, state: State, user_id: str = "", address
         "sso-not-allowed",
         "one-time-password-ended",
     ),
-    example={"login": "ada", "password": "a long pass phrase"},
+    example={"login": "grace", "password": "a long pass phrase"},
 )
 async def log_in(context: RequestContext, body: LoginBody) -> web.Response:
     """Opens a session, which is valid on every node. `login` may also be the user's confirmed or imported email address."""
