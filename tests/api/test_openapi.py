@@ -17,7 +17,8 @@ from deskraft.api.core.routing import openapi_examples
 from deskraft.api.core.routing.bodies import EmptyBody
 from deskraft.api.core.routing.endpoint import Endpoint
 from deskraft.api.core.routing.json_body import decode_body
-from deskraft.api.core.routing.openapi import document, operation_id
+from deskraft.api.core.routing.openapi import document, operation_id, problems_of
+from deskraft.api.core.spreadsheet import CSV_TYPE, XLSX_TYPE
 from tests.api.conftest import Node
 
 DOCUMENT: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(document(API_ROUTES, "test")))
@@ -80,8 +81,8 @@ def test_operation_documents_all_its_responses(call: Endpoint) -> None:
             continue
         assert list(answer["content"]) == [problems.MEDIA_TYPE]
         content = answer["content"][problems.MEDIA_TYPE]
-        types = content["schema"]["allOf"][1]["properties"]["type"]["x-extensible-enum"]
-        codes = [each.removeprefix(problems.TYPE_PREFIX) for each in types]
+        assert content["schema"] == {"$ref": "#/components/schemas/ProblemView"}
+        codes = problems_of(call)[int(status)]
         assert {problems.KINDS[code].status for code in codes} == {int(status)}
         assert list(content["examples"]) == codes
         retry = any(problems.KINDS[code].retry for code in codes)
@@ -150,3 +151,13 @@ async def test_docs_page_loads_no_external_resources(node: Node) -> None:
 def test_token_route_documents_form_encoded_body() -> None:
     (call,) = (each for each in API_ROUTES if each.path == "/api/v1/auth/token")
     assert list(operation(call)["requestBody"]["content"]) == ["application/x-www-form-urlencoded"]
+
+
+def test_workbooks_are_documented_as_binary_and_before_csv() -> None:
+    downloads = [call for call in API_ROUTES if XLSX_TYPE in call.other_media_types]
+    assert downloads
+    for call in downloads:
+        content = operation(call)["responses"]["200"]["content"]
+        assert list(content)[-2:] == [XLSX_TYPE, CSV_TYPE]
+        assert content[XLSX_TYPE]["schema"] == {"type": "string", "format": "binary"}
+        assert content[CSV_TYPE]["schema"] == {"type": "string"}

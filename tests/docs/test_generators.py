@@ -17,19 +17,21 @@ import pytest
 
 from deskraft.api.app import API_ROUTES
 from deskraft.api.core.routing.openapi import document
-from scripts.tools.cluster.cluster import ROOT, running_cluster
+from scripts.tools.cluster.cluster import ADMIN_LOGIN, ADMIN_PASSWORD, ROOT, running_cluster
 
 PYTHON_GENERATOR = "openapi-python-client>=0.29,<0.30"
 TYPESCRIPT_GENERATOR = ("openapi-typescript@7", "typescript@5")
-# The generator does not support NDJSON or images. The test uses the override that the manual gives.
-[SETTINGS] = re.findall(
-    r"`(content_type_overrides: .*)`", (ROOT / "docs/integrating/api.md").read_text("utf-8")
-)
+MANUAL = (ROOT / "docs/integrating/api.md").read_text("utf-8")
+SETTINGS = "\n".join(re.findall(r"`((?:content_type_overrides|post_hooks): .*)`", MANUAL))
+MAX_LINES = 200_000  # A copy of the error type for each response would make over a million.
 PROGRAM = """
 import sys
 from datetime import datetime
+from io import BytesIO
+from zipfile import ZipFile
 
-from desk import AuthenticatedClient, Client
+from desk import AuthenticatedClient, Client, models
+from desk.api.admin import get_admin_export, get_admin_reports_people
 from desk.api.auth import post_auth_login, post_auth_register
 from desk.api.bookings import post_bookings
 from desk.models import BookingBody, LoginBody, RegisterBody
@@ -44,6 +46,20 @@ booking = post_bookings.sync(
 )
 assert booking.starts_at == starts_at
 assert type(booking).from_dict(booking.to_dict() | {"status": "a-later-word"}).status == "a-later-word"
+assert type(post_auth_register.sync(client=server, body=RegisterBody(**who))) is models.ProblemView
+
+tokens = post_auth_login.sync(client=server, body=LoginBody(login=sys.argv[2], password=sys.argv[3]))
+admin = AuthenticatedClient(sys.argv[1], tokens.access_token)
+export = get_admin_export.sync(
+    client=admin, what=models.GetAdminExportWhat.PEOPLE, format_=models.GetAdminExportFormat.XLSX
+)
+query = {"client": admin, "from_": starts_at.date(), "to": starts_at.date()}
+formats = models.GetAdminReportsPeopleFormat
+report = get_admin_reports_people.sync_detailed(**query, format_=formats.XLSX)
+for workbook in map(ZipFile, (export.payload, BytesIO(report.content))):
+    assert any(b">ada<" in workbook.read(name) for name in workbook.namelist())
+assert b"ada" in get_admin_reports_people.sync_detailed(**query, format_=formats.CSV).content
+assert "ada" in str(get_admin_reports_people.sync(**query).to_dict())
 print(booking.status)
 """
 LATER_WORDS = """
@@ -86,7 +102,7 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-async def test_generated_python_client_can_book(folder: Path) -> None:
+async def test_generated_python_client_is_small_and_can_book_and_download_workbooks(folder: Path) -> None:
     tools = folder / "tools" / "bin"
     install(tools / "pip", "install", "-q", PYTHON_GENERATOR, folder=folder)
     (folder / "config.yml").write_text(SETTINGS, encoding="utf-8")
@@ -94,9 +110,11 @@ async def test_generated_python_client_can_book(folder: Path) -> None:
     words = ["--path", "openapi.json", "--config", "config.yml", "--meta", "none", "--output-path", "desk"]
     output = run(tools / "openapi-python-client", "generate", "--fail-on-warning", *words, folder=folder)
     assert "arning" not in output
+    assert sum(path.read_bytes().count(b"\n") for path in (folder / "desk").rglob("*.py")) < MAX_LINES
     (folder / "cluster").mkdir()
     async with running_cluster(folder / "cluster") as cluster:
-        assert run(tools / "python", "program.py", cluster.urls[0], folder=folder) == "confirmed\n"
+        arguments = cluster.urls[0], ADMIN_LOGIN, ADMIN_PASSWORD
+        assert run(tools / "python", "program.py", *arguments, folder=folder) == "confirmed\n"
 
 
 def test_generated_typescript_types_compile(folder: Path) -> None:

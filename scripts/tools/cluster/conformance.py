@@ -344,11 +344,25 @@ class Guide:
             case.path_parameters["session_id"] = tokens["refresh_token"].partition(".")[0]
 
 
+def _closed(text: str) -> dict[str, Any]:
+    """Parse the document so that it allows only the values and the error codes that it lists."""
+    document: dict[str, Any] = json.loads(text.replace('"x-extensible-enum"', '"enum"'))
+    examples = document["components"]["examples"]
+    for operations in document["paths"].values():
+        for operation in operations.values():
+            for response in operation["responses"].values():
+                if content := response.get("content", {}).get("application/problem+json"):
+                    types = [examples[code]["value"]["type"] for code in content["examples"]]
+                    content["schema"] = {
+                        "allOf": [content["schema"], {"properties": {"type": {"enum": types}}}]
+                    }
+    return document
+
+
 def explore(url: str, ground: Fixtures, plan: Plan, seed: int) -> Report:
     """Run schemathesis against one node in the plan's role, and return the report."""
-    # Treat extensible enums as closed: a node must return only the values and problem codes that its own document lists.
-    text = requests.get(f"{url}/openapi.json", timeout=30).text.replace('"x-extensible-enum"', '"enum"')
-    whole = schemathesis.openapi.from_dict(json.loads(text), config=_config(plan, seed))
+    text = requests.get(f"{url}/openapi.json", timeout=30).text
+    whole = schemathesis.openapi.from_dict(_closed(text), config=_config(plan, seed))
     # The document's relative server URL is resolved against this location.
     whole.location = f"{url}/openapi.json"
     if plan.role == "leaver":

@@ -65,8 +65,7 @@ def _operation(document: Schema, operation: Schema) -> Node:
         children = {f"header {name}": Node() for name in response.get("headers", {})}
         for kind, content in response.get("content", {}).items():
             if kind == PROBLEM:
-                codes = _words(content["schema"]["allOf"][1]["properties"]["type"])
-                children |= {code.rpartition(":")[2]: Node() for code in codes}
+                children |= {code: Node() for code in content["examples"]}
             else:
                 children[kind] = _output(document, [content["schema"]])
         node.children[status] = Node(children)
