@@ -5,7 +5,9 @@ from __future__ import annotations
 DEMO = "demo"  # The name of the cluster that `deskraft demo` starts. Its page offers a tour.
 # The id of the group of sample users. Sample texts are translated only if this group exists.
 SAMPLE_GROUP = "sample"
-SAMPLE_LOGIN = "sample-anna"  # The member of that group as whom a local visitor can try the demo.
+SAMPLE_LOGIN = "sample-anna"  # The sample employee, a member of that group.
+# The hourly customer as whom a local visitor tries the demo. She is in no group, because a group would be her team.
+SAMPLE_CUSTOMER = "sample-marta"
 SAMPLE_TEXTS = (
     ("Myasnitskaya Coworking", "Коворкинг на Мясницкой"),
     ("Neva Coworking", "Коворкинг у Невы"),

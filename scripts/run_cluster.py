@@ -19,7 +19,8 @@ examples:
   ./scripts/run --fresh      the same, with new data
   ./scripts/run --nodes 5    five nodes (refused if there is data of three)
 
-Ctrl-C stops all nodes. The administrator's password is taken from DESKRAFT_ADMIN_PASSWORD (the name is set in
+Enter restarts a node that you have killed. Ctrl-C stops all nodes.
+The administrator's password is taken from DESKRAFT_ADMIN_PASSWORD (the name is set in
 cluster.yml), or made and printed at the first start."""
 
 

@@ -4,7 +4,8 @@ In `data_dir` the demo creates the secret and the recovery key (never deleted), 
 `run.json`. That file lists the nodes that the demo created, which determines what `--fresh` may remove and which cluster size
 and ports the data is for. The demo holds a lock on the file while it runs.
 
-A node that dies is reported but not restarted, so that users can watch the effect of a crash.
+A generated password is stored there before it is used, so that an interrupted first start can be finished. The administrator's
+is deleted once it has been shown.
 """
 
 from __future__ import annotations
@@ -17,16 +18,12 @@ import json
 import os
 import secrets
 import shutil
-import signal
 import socket
-import ssl
-import subprocess
 import sys
 import time
 import urllib.error
 import urllib.request
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping, Sequence
 from itertools import count as count_from
 from pathlib import Path
 from typing import IO, Any
@@ -34,74 +31,39 @@ from typing import IO, Any
 import msgspec
 import yaml
 
-from deskraft.client.errors import DeskraftError
+from deskraft.api.sample_texts import SAMPLE_LOGIN
+from deskraft.client.errors import DeskraftError, Refused
 from deskraft.client.private_files import write_private
+from deskraft.demo.processes import (
+    POLL_SECONDS,
+    Child,
+    LaunchError,
+    Signals,
+    direct,
+    log_progress,
+    start,
+    stop,
+    wait_until_ready,
+)
+from deskraft.demo.restarts import NodeWatch
 from deskraft.demo.world import furnish
 from deskraft.node.config.cluster_file import Config, NodeAddress, load_config
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
 from deskraft.node.storage.data_directory import needs_migration
-from deskraft.operating_system import shell_word, signal_at_parent_death
+from deskraft.operating_system import shell_word
+from deskraft.running_nodes import RunningNodes
 from deskraft.wire.cluster import VerdictView
 from deskraft.wire.verdict import time_ahead_text
 
 # A test checks that this file equals the repository's cluster.yml.
 SAMPLE = Path(__file__).parents[1] / "cluster.yml"
 
-READY_SECONDS = 60.0
-STOP_SECONDS = 20.0
-POLL_SECONDS = 0.2
 TIME_CHECK_SECONDS = 5.0
-TAIL_LINES = 15
-MAX_LOG_BYTES = 16 * 1024 * 1024  # A larger log is renamed to <id>.log.1 at the next start.
 PASSWORD_RANDOM_BYTES = 12
-
-# Ignores proxy settings, because requests go to loopback addresses.
-_direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-
-class LaunchError(Exception):
-    """A failure of the demo, with a message for the user. `status` is the exit status."""
-
-    def __init__(self, message: str, status: int = 1) -> None:
-        super().__init__(message)
-        self.status = status
-
-
-@dataclass
-class Child:
-    """A node's child process and its log file."""
-
-    node_id: str
-    process: subprocess.Popen[bytes]
-    log: Path
-    reported: bool = False
-
-    def ending(self) -> str:
-        """Describe how the process ended: by which signal, or with which exit status."""
-        code = self.process.returncode
-        if code is not None and code < 0:
-            return f"was killed by {signal.Signals(-code).name}"
-        return f"ended with status {code}"
-
-
-class Signals:
-    """Counts stop signals: the first triggers a graceful shutdown, and the second kills the nodes."""
-
-    def __init__(self) -> None:
-        self.count = 0
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            # Leave ignored signals ignored: under nohup, closing the terminal must not stop the demo.
-            if signal.getsignal(number) is not signal.SIG_IGN:
-                signal.signal(number, self._note)
-
-    def _note(self, _number: int, _frame: object) -> None:
-        self.count += 1
-
-
-def log_progress(text: str) -> None:
-    """Print a progress message."""
-    print(f"» {text}", flush=True)
+ADMIN_PASSWORD_FILE = "admin.password"  # noqa: S105 - a file name
+SAMPLE_PASSWORD_FILE = "sample.password"  # noqa: S105 - a file name
+_PASSING_REFUSALS = (401, 429, 503, 507)  # Statuses that a later start may not get.
 
 
 # --- Configuration ---------------------------------------------------------------------------------
@@ -183,7 +145,7 @@ def server_urls(config: Config) -> dict[str, str]:
 
 
 class Record:
-    """The demo's `run.json`: the nodes that the demo created, their `--port`, and whether the cluster has ever been ready."""
+    """The demo's `run.json`: the nodes that the demo created, their `--port`, and whether the first start has finished."""
 
     def __init__(self, data_dir: Path) -> None:
         data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -208,7 +170,7 @@ class Record:
         self._file.flush()
 
     def remove_nodes(self) -> None:
-        """Remove the data and logs of the nodes that the demo created, and nothing else."""
+        """Remove the nodes' data and logs and the passwords that the demo created, and nothing else."""
         for node_id in self.nodes:
             folder = self._data_dir / node_id
             if folder.is_symlink():
@@ -217,6 +179,8 @@ class Record:
                 shutil.rmtree(folder)
             for log in (self._data_dir / f"{node_id}.log", self._data_dir / f"{node_id}.log.1"):
                 log.unlink(missing_ok=True)
+        for name in (ADMIN_PASSWORD_FILE, SAMPLE_PASSWORD_FILE):
+            (self._data_dir / name).unlink(missing_ok=True)
         self.nodes = []
         self.ready_once = False
         self.write()
@@ -241,6 +205,13 @@ class Record:
         self.nodes = wanted
         self.port = port
         self.write()
+
+
+def stored_password(path: Path) -> str:
+    """Return the password in a file, after generating it if the file is missing."""
+    if not path.exists():
+        write_private(path, secrets.token_urlsafe(PASSWORD_RANDOM_BYTES).encode())
+    return path.read_text(encoding="utf-8").strip()
 
 
 def ensure_secret(path: Path) -> None:
@@ -294,124 +265,7 @@ def refuse_taken_ports(nodes: Mapping[str, NodeAddress], *, keeps_data: bool) ->
                     raise LaunchError(message) from None
 
 
-# --- Child processes -------------------------------------------------------------------------------
-
-
-def start(
-    node_id: str,
-    config_path: Path,
-    log: Path,
-    environment: Mapping[str, str],
-    *options: str,
-    python: str = sys.executable,
-) -> Child:
-    """Start one node with its output going to its log."""
-    if log.exists() and log.stat().st_size > MAX_LOG_BYTES:
-        log.replace(log.with_name(f"{log.name}.1"))
-    command = [
-        python,
-        "-m",
-        "deskraft.console",
-        "node",
-        "--config",
-        str(config_path),
-        "--id",
-        node_id,
-        *options,
-    ]
-    with log.open("ab") as output:
-        process = subprocess.Popen(  # noqa: S603 - runs this program's interpreter with arguments built above
-            command,
-            cwd=config_path.parent,
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=subprocess.STDOUT,
-            env=dict(environment),
-            start_new_session=True,  # Ctrl-C reaches only the launcher, which forwards it as SIGTERM.
-            preexec_fn=signal_at_parent_death(signal.SIGTERM),  # A killed launcher leaves no node behind.
-        )
-    return Child(node_id, process, log)
-
-
-def tail(log: Path) -> str:
-    """Return the last lines of a log, indented."""
-    lines = log.read_text(encoding="utf-8", errors="replace").splitlines()[-TAIL_LINES:]
-    return "\n".join(f"    {line}" for line in lines) or "    (it is empty)"
-
-
-def wait_until_ready(children: list[Child], urls: Mapping[str, str], signals: Signals) -> bool:
-    """Wait until every node answers /readyz with 200. Return False if a stop signal arrives first."""
-    give_up_at = time.monotonic() + READY_SECONDS
-    waiting = {child.node_id: child for child in children}
-    reasons: dict[str, str] = {}
-    while waiting:
-        for node_id, child in list(waiting.items()):
-            if child.process.poll() is not None:
-                child.reported = True
-                raise LaunchError(f"{node_id} {child.ending()}; the end of {child.log}:\n{tail(child.log)}")
-            reason = _not_ready_because(urls[node_id])
-            if reason is None:
-                log_progress(f"{node_id} is ready")
-                del waiting[node_id]
-            else:
-                reasons[node_id] = reason
-        if signals.count:
-            return False
-        if waiting and time.monotonic() > give_up_at:
-            details = "\n".join(
-                f"  {node_id}: {reasons[node_id]}; the end of {child.log}:\n{tail(child.log)}"
-                for node_id, child in waiting.items()
-            )
-            raise LaunchError(f"not ready after {READY_SECONDS:.0f} s:\n{details}")
-        if waiting:
-            time.sleep(POLL_SECONDS)
-    return True
-
-
-def _not_ready_because(url: str) -> str | None:
-    try:
-        with _direct.open(f"{url}/readyz", timeout=3):
-            return None
-    except urllib.error.HTTPError as error:
-        with error:
-            try:
-                return str(json.loads(error.read(65_536)).get("detail", error.reason))
-            except ValueError:
-                return f"status {error.code}"
-    except OSError as error:
-        if isinstance(getattr(error, "reason", None), ssl.SSLCertVerificationError):
-            raise LaunchError(
-                f"{url} is not trusted: set SSL_CERT_FILE to the file of its CA ({error})", 2
-            ) from None
-        return f"no answer ({error})"
-
-
-def stop(children: list[Child], signals: Signals) -> bool:
-    """Send SIGTERM to all nodes and wait. Return whether all exited gracefully.
-
-    Nodes that are still running after the timeout or a second Ctrl-C get SIGKILL.
-    """
-    for child in children:
-        if child.process.poll() is None:
-            child.process.terminate()
-    signals_before = signals.count
-    give_up_at = time.monotonic() + STOP_SECONDS
-    graceful = True
-    while alive := [child for child in children if child.process.poll() is None]:
-        if time.monotonic() > give_up_at or signals.count > signals_before:
-            for child in alive:
-                log_progress(f"{child.node_id} did not stop; killing it")
-                child.process.kill()
-                child.process.wait()
-            graceful = False
-        time.sleep(0.05)
-    for child in children:
-        # The node was stopped before it installed its signal handlers.
-        early = child.process.returncode == -signal.SIGTERM
-        if not child.reported and child.process.returncode != 0 and not early:
-            log_progress(f"{child.node_id} {child.ending()}; see {child.log}")
-            graceful = False
-    return graceful
+# --- Watching --------------------------------------------------------------------------------------
 
 
 class TimeWatch:
@@ -438,25 +292,24 @@ class TimeWatch:
 
 def _time_ahead_seconds(url: str) -> int:
     try:
-        with _direct.open(f"{url}/api/v1/cluster/verdict", timeout=1) as response:
+        with direct.open(f"{url}/api/v1/cluster/verdict", timeout=1) as response:
             return msgspec.json.decode(response.read(), type=VerdictView).time_ahead_seconds
     except (OSError, http.client.HTTPException, msgspec.DecodeError):
         return 0  # The user may have killed this node.
 
 
-def watch(children: list[Child], signals: Signals, urls: Sequence[str] = ()) -> None:
-    """Report nodes that die and a time that is ahead, until a stop signal arrives. Raise `LaunchError` if no node is left."""
+def watch(
+    children: list[Child],
+    signals: Signals,
+    urls: Sequence[str] = (),
+    start_node: Callable[[str], Child] | None = None,
+) -> None:
+    """Follow the nodes and the cluster's time until a stop signal arrives. Raise `LaunchError` if no node is left."""
     time_watch = TimeWatch(urls)
+    node_watch = NodeWatch(children, start_node)
     while not signals.count:
         time_watch.check()
-        for child in children:
-            if child.process.poll() is not None and not child.reported:
-                child.reported = True
-                log_progress(f"{child.node_id} {child.ending()}; the end of {child.log}:\n{tail(child.log)}")
-                command = " ".join(shell_word(str(part)) for part in child.process.args)  # type: ignore[union-attr]  # `start` passes a list
-                log_progress(f"it is not restarted automatically; to restart it: {command}")
-        if all(child.reported for child in children):
-            raise LaunchError("no node is left")
+        node_watch.check()
         time.sleep(POLL_SECONDS)
 
 
@@ -471,7 +324,7 @@ def password_works(url: str, login: str, password: str) -> bool:
         headers={"Content-Type": "application/json"},
     )
     try:
-        with _direct.open(request, timeout=5):
+        with direct.open(request, timeout=5):
             return True
     except urllib.error.HTTPError as error:
         with error:
@@ -516,19 +369,47 @@ def announce(config: Config, children: list[Child], made_password: str | None, f
     print(f"\nAdministrator: {administrator(config, made_password, first_time)}")
     servers = ",".join(f"{scheme}://{address.api}" for address in config.nodes.values())
     print(f"Log in with:   {command()} login {config.bootstrap.admin_login} --server {servers}")
+    if (sample_file := config.data_dir / SAMPLE_PASSWORD_FILE).exists():
+        print('\nTo book by the hour, open a URL and press "Try as a member".')
+        print(
+            f"To see an employee's week and team, log in as {SAMPLE_LOGIN} with the password {stored_password(sample_file)}"
+        )
     print(f"\nLogs: {config.data_dir}/<id>.log. Ctrl-C stops all nodes.\n", flush=True)
 
 
-def add_example(config: Config, password: str | None) -> None:
-    """Add sample data to a new demo cluster. A cluster with custom spaces gets none."""
+def add_example(config: Config, password: str | None) -> bool:
+    """Add sample data to a new demo cluster, unless it has custom spaces. Return False if the next start must try again."""
     assert config.bootstrap is not None
     if password is None or not has_sample_spaces(config):
-        return
+        return True
     log_progress("adding a sample office with users and bookings")
+    servers = list(server_urls(config).values())
+    team_password = stored_password(config.data_dir / SAMPLE_PASSWORD_FILE)
     try:
-        asyncio.run(furnish(list(server_urls(config).values()), config.bootstrap.admin_login, password))
+        asyncio.run(furnish(servers, config.bootstrap.admin_login, password, team_password))
     except DeskraftError as error:
         log_progress(f"not all of them could be added: {error}")
+        if not isinstance(error, Refused) or error.status in _PASSING_REFUSALS:
+            log_progress("the next start adds the rest")
+            return False
+    return True
+
+
+def _finish_first_start(config: Config, children: list[Child], record: Record, *, example: bool) -> None:
+    """Add the sample data and show the password. Until both are done, every start counts as the first."""
+    assert config.bootstrap is not None
+    password_file = config.data_dir / ADMIN_PASSWORD_FILE
+    made_password = stored_password(password_file) if password_file.exists() else None
+    given_password = os.environ.get(config.bootstrap.admin_password_env)
+    url = next(iter(server_urls(config).values()))
+    if made_password and given_password and password_works(url, config.bootstrap.admin_login, given_password):
+        made_password = None  # An earlier start made it, but ended before the cluster was bootstrapped.
+    is_complete = not example or add_example(config, made_password or given_password)
+    announce(config, children, made_password, first_time=True)
+    if is_complete:
+        record.ready_once = True
+        record.write()
+        password_file.unlink(missing_ok=True)
 
 
 def launch(
@@ -542,6 +423,11 @@ def launch(
     elif port == next(iter(config.nodes.values())).api_port:
         port = None
     config_path, config = chosen_config(path, count, port, empty=not example)
+    signals = Signals()
+    register = RunningNodes(config.data_dir)
+    if left := register.by_pid():
+        log_progress(f"stopping {', '.join(sorted(left.values()))}, which a killed demo left running")
+        stop([], signals, register)
     refuse_taken_ports(config.nodes, keeps_data=bool(record.nodes) and not fresh)
     if fresh:
         record.remove_nodes()
@@ -554,33 +440,44 @@ def launch(
     record.settle(list(config.nodes), port)
     ensure_secret(config.secret_file)
     ensure_recovery_key(config.secret_file, config.data_dir / "recovery.key")
+    return _run(config_path, config, record, signals, options, example=example)
+
+
+def _run(
+    config_path: Path,
+    config: Config,
+    record: Record,
+    signals: Signals,
+    options: Sequence[str],
+    *,
+    example: bool,
+) -> int:
     assert config.bootstrap is not None
     environment = dict(os.environ)
-    made_password = None
     if not record.ready_once and not environment.get(config.bootstrap.admin_password_env):
-        made_password = secrets.token_urlsafe(PASSWORD_RANDOM_BYTES)
-        environment[config.bootstrap.admin_password_env] = made_password
-    signals = Signals()
+        environment[config.bootstrap.admin_password_env] = stored_password(
+            config.data_dir / ADMIN_PASSWORD_FILE
+        )
+
+    def start_node(node_id: str) -> Child:
+        return start(node_id, config_path, config.data_dir / f"{node_id}.log", environment, *options)
+
     log_progress(f"starting {', '.join(config.nodes)}")
     children: list[Child] = []
+    register = RunningNodes(config.data_dir)
+    register.open()
     try:
-        for node_id in config.nodes:
-            log = config.data_dir / f"{node_id}.log"
-            children.append(start(node_id, config_path, log, environment, *options))
+        children.extend(map(start_node, config.nodes))
         if wait_until_ready(children, server_urls(config), signals):
-            if example and not record.ready_once:
-                add_example(config, environment.get(config.bootstrap.admin_password_env))
-            announce(config, children, made_password, first_time=not record.ready_once)
-            record.ready_once = True
-            record.write()
-            watch(children, signals, list(server_urls(config).values()))
+            if record.ready_once:
+                announce(config, children, None, first_time=False)
+            else:
+                _finish_first_start(config, children, record, example=example)
+            watch(children, signals, list(server_urls(config).values()), start_node)
         log_progress("stopping")
-    except LaunchError:
-        if made_password is not None and not record.ready_once:
-            log_progress(f"the generated administrator's password was {made_password}")
-        raise
     finally:
-        graceful = stop(children, signals)
+        graceful = stop(children, signals, register)
+        register.close()
     log_progress("stopped")
     return 0 if graceful else 1
 

@@ -2,7 +2,8 @@
 
 It consists of a 40-desk office with a floor plan, a small second space, fictional members and guests with four weeks of past
 bookings and two of upcoming ones, a fixed desk, passes, a seat outage, a closed day, and a waitlist entry for the
-administrator. The sample member, as whom visitors try the demo, has a usual desk, a team and a weekly meeting.
+administrator. The sample employee has a usual desk, a team and a weekly meeting. The sample customer, as whom visitors try the
+demo, has only a few past visits.
 
 Everything is created through the public API. Usernames, a group and the booking notes mark the data as a sample. The web page
 translates the texts listed in `api/sample_texts.py`.
@@ -17,11 +18,13 @@ import random
 import secrets
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import date, datetime, time, timedelta
+from itertools import count
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from deskraft import AsyncClient
-from deskraft.api.sample_texts import SAMPLE_GROUP, SAMPLE_LOGIN
+from deskraft.api.sample_texts import SAMPLE_CUSTOMER, SAMPLE_GROUP, SAMPLE_LOGIN
+from deskraft.client.accounts import Profile
 from deskraft.client.models import Invitee, Outage, Space, Wish
 from deskraft.demo.office import ADDRESSES, DESKS, DRAWING, ROOMS, WIDTH
 from deskraft.statemachine.versions import VERSION
@@ -46,19 +49,22 @@ NAMES = (
     "Timur Aliev", "Ulyana Frolova", "Felix Weber", "Yana Moroz", "Artem Gusev", "Dina Safina", "Mark Levin", "Nina Rossi",
     "Oleg Titov", "Polina Ershova", "Roman Bell", "Sofia Park", "Alisa Grant", "Denis Rudenko", "Eva Lind", "Ilya Somov",
 )  # fmt: skip
-# Display names by username. These accounts have no known passwords.
+# Display names by username. Only the accounts of `TEAM` have a password.
 MEMBERS = {f"sample-{name.split()[0].lower()}": name for name in NAMES}
 AT_SECOND_SPACE = 5  # How many members, from the end of the list, book in the second space.
 # How many members, from the start of the list, make their seat visible to others. Each needs a login, and password hashing is
 # deliberately slow.
 VISIBLE = 6
-TEAM = list(MEMBERS)[:VISIBLE]  # The sample member comes first.
-# The sample member's habit: a desk from 09:00 to 18:00, Tuesday to Thursday.
+TEAM = list(MEMBERS)[:VISIBLE]  # The sample employee comes first.
+# The sample employee's habit: a desk from 09:00 to 18:00, Tuesday to Thursday.
 HER_DESK = "A4"
 HER_HOURS = (9, 18)
 HER_WEEKDAYS = (1, 2, 3)
 HER_ROOM = "M1"
 HER_MEETING = "Design weekly"
+CUSTOMER_NAME = "Marta Ross"
+# The customer's visits: days ago, the first hour, and the length in hours. No time repeats, so she has no habit.
+CUSTOMER_VISITS = ((16, 15, 3), (9, 10, 2), (5, 17, 1), (2, 14, 2))
 ROOMS_FREE_FOR = timedelta(hours=3)  # No sample meeting takes a room this soon after the demo starts.
 GUESTS = ("Helen Moore", "Igor Savin", "Tom Becker", "Lena Karimova")
 
@@ -75,40 +81,44 @@ class Visit(NamedTuple):
     attendees: tuple[str, ...] = ()  # In the import table's format: usernames, and guest names in quotes.
 
 
-async def furnish(servers: Sequence[str], login: str, password: str) -> None:
-    """Log in as the administrator and create all sample data. Raise `DeskraftError` on failure."""
-    async with AsyncClient(servers) as client, AsyncClient(servers) as sample:
+async def furnish(servers: Sequence[str], login: str, password: str, team_password: str = "") -> None:
+    """Log in as the administrator and create the sample data that is still missing. Raise `DeskraftError` on failure.
+
+    `team_password` is for the employee and her team; it is random if omitted. To finish an interrupted run, pass the same one.
+    """
+    async with AsyncClient(servers) as client, AsyncClient(servers) as employee:
         await client.login(login, password)
         await _wait_for_current_rules(client)
         spaces = {space.id: space for space in await client.spaces() if space.id in DESKS}
-        now = datetime.now(ZoneInfo(spaces[SPACE].timezone))
-        today = now.date()
-        await asyncio.gather(*(_arrange(client, space, today) for space in spaces.values()))
-        ids = await _add_members(client, sample, servers)
+        if spaces.keys() != DESKS.keys():
+            return  # The interrupted run had `--empty`.
+        zone = ZoneInfo(spaces[SPACE].timezone)
+        today = datetime.now(zone).date()
+        if not await _sample_users(client):
+            await asyncio.gather(*(_arrange(client, space, today) for space in spaces.values()))
+        users = await _add_members(client, employee, servers, team_password or secrets.token_urlsafe(16))
         await _add_desk_and_passes(client, login, today)
-        members = [member for member in MEMBERS if member not in (ITS_HOLDER, SAMPLE_LOGIN)]
-        regulars = {SPACE: [login, *members[:-AT_SECOND_SPACE]], "neva": members[-AT_SECOND_SPACE:]}
+        # A later run builds the same table from this time, and an import skips the rows that it already has.
+        began_at = users[SAMPLE_LOGIN].created_at.astimezone(zone)
+        closed_days = {day.first for day in (await client.space(SPACE)).special_days}
         visits = [
             visit
-            for days in range(-DAYS_BACK, DAYS_AHEAD)
-            for space in spaces.values()
-            if (space.id, days) != (SPACE, CLOSED_AFTER_DAYS)
-            for visit in _visits(space, today + timedelta(days), regulars[space.id], days)
-            if not _is_kept_free(visit, now)
+            for visit in _all_visits(spaces, login, began_at)
+            if visit.space_id != SPACE or visit.starts_at.date().isoformat() not in closed_days
         ]
-        visits += _habit(spaces[SPACE], now)
         await client.import_table("bookings", _table(visits), history=True)
-        guest_visit = next(visit for visit in visits if visit.guest and visit.starts_at.date() > today)
-        await client.wait_for(guest_visit.space_id, guest_visit.seat_id, starts_at=guest_visit.starts_at)
-        meeting = Wish(SPACE, HER_ROOM, date=(today + timedelta(2)).isoformat(), time="11:00")
-        attendees = [Invitee(ids[teammate]) for teammate in TEAM[1:]]
-        await sample.rooms.book_series(
-            meeting, "FREQ=WEEKLY;COUNT=8", subject=HER_MEETING, attendees=attendees
+        guest_visit = next(
+            (visit for visit in visits if visit.guest and visit.starts_at.date() > today), None
         )
-        for reader in (client, sample):  # The sample data is no news.
+        if guest_visit and not await client.waitings():
+            await client.wait_for(guest_visit.space_id, guest_visit.seat_id, starts_at=guest_visit.starts_at)
+        await _add_meeting(
+            employee, [Invitee(users[teammate].id) for teammate in TEAM[1:]], today, closed_days
+        )
+        for reader in (client, employee):  # The sample data is no news.
             index = (await reader.send("GET", "/api/v1/me/inbox", None, InboxView)).index
             await reader.send_no_content("POST", "/api/v1/me/inbox/read", {"index": index})
-        await sample.logout()
+        await employee.logout()
 
 
 async def _wait_for_current_rules(client: AsyncClient) -> None:
@@ -141,12 +151,19 @@ async def _arrange(client: AsyncClient, space: Space, today: date) -> None:
     )
 
 
-async def _add_members(client: AsyncClient, sample: AsyncClient, servers: Sequence[str]) -> dict[str, str]:
-    """Create the members and their groups, and return their ids by login. `sample` stays logged in as the sample member."""
+async def _sample_users(client: AsyncClient) -> dict[str, Profile]:
+    return {user.login: user async for user in client.people.users(search="sample-")}
+
+
+async def _add_members(
+    client: AsyncClient, employee: AsyncClient, servers: Sequence[str], password: str
+) -> dict[str, Profile]:
+    """Create the people and their groups, and return the accounts by login. `employee` stays logged in."""
+    existing = await _sample_users(client)
 
     async def register(member: AsyncClient, login: str) -> None:
-        password = secrets.token_urlsafe(16)
-        await member.register(login, password)
+        if login not in existing:
+            await member.register(login, password)
         await member.login(login, password)
         await member.people.set_visibility("everybody")
 
@@ -156,30 +173,74 @@ async def _add_members(client: AsyncClient, sample: AsyncClient, servers: Sequen
             await member.logout()
 
     await client.set_directory("everyone")
-    await asyncio.gather(register(sample, SAMPLE_LOGIN), *map(add_teammate, TEAM[1:]))
-    await client.import_table("people", "\n".join(["login", *MEMBERS]))
-    ids = {
-        user.login: user.id async for user in client.people.users(search="sample-") if user.login in MEMBERS
-    }
-    await asyncio.gather(*(client.people.rename(ids[login], name) for login, name in MEMBERS.items()))
-    await client.groups.create(SAMPLE_GROUP, "Sample people")
-    await client.groups.change(SAMPLE_GROUP, add=list(ids.values()))
-    await client.groups.create("design", "Design team")
-    await client.groups.change("design", add=[ids[login] for login in TEAM])
-    return ids
+    await asyncio.gather(register(employee, SAMPLE_LOGIN), *map(add_teammate, TEAM[1:]))
+    names = MEMBERS | {SAMPLE_CUSTOMER: CUSTOMER_NAME}
+    await client.import_table("people", "\n".join(["login", *names]))
+    users = await _sample_users(client)
+    await asyncio.gather(*(client.people.rename(users[login].id, name) for login, name in names.items()))
+    group_ids = {group.id for group in await client.groups.all()}
+    for group_id, name, logins in (
+        (SAMPLE_GROUP, "Sample people", list(MEMBERS)),
+        ("design", "Design team", TEAM),
+    ):
+        if group_id not in group_ids:
+            await client.groups.create(group_id, name)
+        await client.groups.change(group_id, add=[users[login].id for login in logins])
+    return users
 
 
 async def _add_desk_and_passes(client: AsyncClient, admin_login: str, today: date) -> None:
     """Assign the fixed desk and grant sample passes. No space requires passes, so a newly registered user can book at once."""
-    holder_id = await client.people.find(ITS_HOLDER)
-    await client.assignments.assign(SPACE, FIXED_DESK, holder_id, today.isoformat())
+    if not await client.assignments.of_space(SPACE):
+        holder_id = await client.people.find(ITS_HOLDER)
+        await client.assignments.assign(SPACE, FIXED_DESK, holder_id, today.isoformat())
+    balances = (await client.passes.balances()).items
+    holders = {balance.user.login for balance in balances if balance.user}
     for login, days in {admin_login: 10, **DAY_PASSES}.items():
-        await client.passes.grant(days, user_id=await client.people.find(login))
-    await client.passes.grant(20, "room_hour", group_id=SAMPLE_GROUP)
+        if login not in holders:
+            await client.passes.grant(days, user_id=await client.people.find(login))
+    if not any(balance.group for balance in balances):
+        await client.passes.grant(20, "room_hour", group_id=SAMPLE_GROUP)
+
+
+async def _add_meeting(
+    employee: AsyncClient, attendees: list[Invitee], today: date, closed_days: set[str]
+) -> None:
+    if (await employee.series_page()).items:
+        return
+    days = ((today + timedelta(days_ahead)).isoformat() for days_ahead in count(2))
+    meeting = Wish(SPACE, HER_ROOM, date=next(day for day in days if day not in closed_days), time="11:00")
+    await employee.rooms.book_series(meeting, "FREQ=WEEKLY;COUNT=8", subject=HER_MEETING, attendees=attendees)
+
+
+def _all_visits(spaces: dict[str, Space], admin_login: str, now: datetime) -> list[Visit]:
+    members = [member for member in MEMBERS if member not in (ITS_HOLDER, SAMPLE_LOGIN)]
+    regulars = {SPACE: [admin_login, *members[:-AT_SECOND_SPACE]], "neva": members[-AT_SECOND_SPACE:]}
+    visits = [
+        visit
+        for days in range(-DAYS_BACK, DAYS_AHEAD)
+        for space in spaces.values()
+        for visit in _visits(space, now.date() + timedelta(days), regulars[space.id], days)
+        if not _is_kept_free(visit, now)
+    ]
+    visits += _habit(spaces[SPACE], now)
+    return [*visits, *_customer_visits(visits, now)]
+
+
+def _customer_visits(others: list[Visit], now: datetime) -> Iterator[Visit]:
+    """Yield the customer's past visits, each at the first desk that no other visit takes on that day."""
+    for days_ago, hour, hours in CUSTOMER_VISITS:
+        day = now.date() - timedelta(days_ago)
+        taken = {
+            visit.seat_id for visit in others if (visit.space_id, visit.starts_at.date()) == (SPACE, day)
+        }
+        seat_id = next(desk.id for desk in DESKS[SPACE] if desk.id not in taken)
+        starts_at = datetime.combine(day, time(hour), now.tzinfo)
+        yield Visit(SPACE, seat_id, starts_at, starts_at + timedelta(hours=hours), SAMPLE_CUSTOMER)
 
 
 def _habit(space: Space, now: datetime) -> Iterator[Visit]:
-    """Yield the sample member's past days at her desk, and today's, which lasts until after `now` while the space is open."""
+    """Yield the sample employee's past days at her desk, and today's, which lasts until after `now` while the space is open."""
     midnight = now.replace(hour=0, minute=0, second=0, microsecond=0)
     for days in range(-DAYS_BACK, 1):
         day = midnight + timedelta(days)
@@ -193,7 +254,7 @@ def _habit(space: Space, now: datetime) -> Iterator[Visit]:
 
 
 def _is_kept_free(visit: Visit, now: datetime) -> bool:
-    """Return whether a visit would take a room on the visitor's arrival, or the room of the sample member's meeting."""
+    """Return whether a visit would take a room on the visitor's arrival, or the room of the sample employee's meeting."""
     is_room = any(desk.id == visit.seat_id and desk.capacity for desk in DESKS[visit.space_id])
     if not is_room or visit.ends_at <= now:
         return False

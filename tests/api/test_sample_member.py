@@ -10,12 +10,12 @@ import pytest
 from aiohttp import ClientSession, HttpVersion10, web
 
 from deskraft.api.app import SERVICES
-from deskraft.api.sample_texts import SAMPLE_LOGIN
+from deskraft.api.sample_texts import SAMPLE_CUSTOMER, SAMPLE_LOGIN
 from deskraft.node.config.web import WebConfig
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.admin_spaces import good
 from tests.api.support.browser import cookies_of, page, renew
-from tests.api.support.sample_member import add_sample_member
+from tests.api.support.sample_member import add_sample_customer, add_sample_member
 
 SAMPLE = "/api/v1/auth/browser/sample"
 
@@ -92,3 +92,27 @@ async def test_sample_member_with_rights_or_block_is_not_offered(node: Node, act
     user_id = await add_sample_member(node)
     assert (await node.post(f"/api/v1/admin/users/{user_id}/{action}", body, await node.admin())).ok
     await assert_refused(node)
+
+
+async def sample_user(node: Node, **body: bool) -> Any:
+    return (await good(await node.client.post(SAMPLE, json=body, headers=page(node))))["user"]
+
+
+@pytest.mark.parametrize("action", ["promote", "block"])
+async def test_customer_is_logged_in_on_request_until_she_has_rights_or_a_block(
+    node: Node, action: str
+) -> None:
+    await add_sample_member(node)
+    await add_sample_customer(node)
+    assert (await sample_user(node))["login"] == SAMPLE_LOGIN
+    customer = await sample_user(node, customer=True)
+    assert customer["login"] == SAMPLE_CUSTOMER
+    assert (await node.post(f"/api/v1/admin/users/{customer['id']}/{action}", {}, await node.admin())).ok
+    await assert_refused(node)
+
+
+async def test_older_sample_data_offers_the_employee_and_never_a_namesake_of_the_customer(node: Node) -> None:
+    await add_sample_member(node)
+    assert (await sample_user(node, customer=True))["login"] == SAMPLE_LOGIN
+    await node.register(SAMPLE_CUSTOMER)
+    assert (await sample_user(node, customer=True))["login"] == SAMPLE_LOGIN

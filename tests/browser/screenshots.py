@@ -24,6 +24,8 @@ from typing import NamedTuple
 from PIL import Image
 from playwright.async_api import Browser, Page, StorageState, async_playwright, expect
 
+from deskraft.api.sample_texts import SAMPLE_LOGIN
+from deskraft.demo import SAMPLE_PASSWORD_FILE, stored_password
 from deskraft.demo.world import CLOSED_AFTER_DAYS
 from scripts.tools.cluster.cluster import (
     ADMIN_LOGIN,
@@ -134,11 +136,11 @@ READINGS = re.compile(r"(L[\d. ]+){20}")  # Matches the SVG path of a load spark
 class Visitors:
     """Opens logged-in pages for screenshots. Each user logs in once, and later pages reuse the session.
 
-    In the `demo`, the member is the sample member, who has a usual desk and a team.
+    With `sample_password`, the member is the demo's sample employee, who has a usual desk and a team.
     """
 
-    def __init__(self, browser: Browser, url: str, *, demo: bool = False) -> None:
-        self._demo = demo
+    def __init__(self, browser: Browser, url: str, *, sample_password: str = "") -> None:
+        self._sample_password = sample_password
         self._browser = browser
         self._url = url
         self._states: dict[bool, StorageState] = {}
@@ -161,8 +163,8 @@ class Visitors:
         page = await context.new_page()
         await page.goto(self._url)
         if shot.admin not in self._states:
-            if self._demo and not shot.admin:
-                await page.locator("#try").click()
+            if self._sample_password and not shot.admin:
+                await log_in(page, SAMPLE_LOGIN, self._sample_password)
                 await show_week(page)
             else:
                 await log_in(page, *((ADMIN_LOGIN, ADMIN_PASSWORD) if shot.admin else ("masha", PASSWORD)))
@@ -275,7 +277,8 @@ async def take_demo(browser: Browser, folder: Path) -> int:
     """Take the screenshots of the demo data and return their total size in bytes."""
     with tempfile.TemporaryDirectory(prefix="screenshots-") as name:
         async with animation.running_demo(Path(name)) as nodes:
-            visitors = Visitors(browser, nodes["n1"].url, demo=True)
+            password = stored_password(Path(name) / "data" / SAMPLE_PASSWORD_FILE)
+            visitors = Visitors(browser, nodes["n1"].url, sample_password=password)
             return sum([await visit(visitors, shot, folder) for shot in demo_shots()])
 
 

@@ -60,7 +60,7 @@ async def test_cached_page_opens_and_booking_fails_over_when_node_dies(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:
     """The service worker does not interfere with the failover of an in-flight booking. After a reload, the cached page uses the
-    other nodes.
+    other nodes, also for a visitor who has only browsed.
     """
     leader = await cluster.wait_for_leader()
     serving, witness = [node for node in cluster if node is not leader]
@@ -71,6 +71,8 @@ async def test_cached_page_opens_and_booking_fails_over_when_node_dies(
     await installed(page)
     await page.reload()
     assert await page.evaluate("navigator.serviceWorker.controller !== null")
+    visitor = await open_page(page.url, service_workers="allow")
+    await installed(visitor)
     await cell(page, "A8, 10:00").click()
     serving.pause()
     await bar(page).get_by_role("button", name="Book", exact=True).click()
@@ -83,6 +85,9 @@ async def test_cached_page_opens_and_booking_fails_over_when_node_dies(
         await expect(page.locator("html")).to_have_attribute("data-kept", "")
         await expect(page.locator(FREE).first).to_be_visible()
         await expect(page.locator("#account")).to_be_visible()
+        await visitor.reload()
+        await expect(visitor.locator(FREE).first).to_be_visible()
+        await expect(visitor.locator("#login")).to_be_visible()
     finally:
         serving.start()
         await cluster.wait_until_ready()

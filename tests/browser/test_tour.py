@@ -5,11 +5,11 @@ from __future__ import annotations
 from tests.api.conftest import Node
 from tests.api.fake_replica import FakeReplica
 from tests.api.support.rooms import Office
-from tests.api.support.sample_member import add_sample_member
+from tests.api.support.sample_member import add_sample_customer, add_sample_member
 from tests.browser.assertions import expect
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import set_clock
-from tests.browser.pages import assert_accessible, log_out
+from tests.browser.pages import VIEWPORTS, assert_accessible, log_out
 
 FREE = "[data-state=free]"
 HINTS = 5
@@ -43,6 +43,7 @@ async def test_visitor_tries_demo_as_member_from_tour_header_and_dialog(
     replica.cluster = "demo"
     await Office().open(node)
     await add_sample_member(node)
+    await add_sample_customer(node)
     page = await open_page("about:blank")
     await set_clock(page, node)
     await page.goto(str(node.client.make_url("/")))
@@ -54,8 +55,13 @@ async def test_visitor_tries_demo_as_member_from_tour_header_and_dialog(
     await expect(page.locator("#tour")).to_have_count(0)
     await log_out(page)
     await page.locator("#try").click()
-    await expect(page.locator("#who")).to_have_text("sample-anna")
+    await expect(page.locator("#who")).to_have_text("sample-marta")
     await log_out(page)
     await page.locator("#login").click()
     await page.locator("dialog").get_by_role("button", name="Try as a member").click()
-    await expect(page.locator("#who")).to_have_text("sample-anna")
+    await expect(page.locator("#who")).to_have_text("sample-marta")
+    await page.locator("#language").select_option("ru")  # Its tabs are the widest.
+    await expect(page.locator("#nav [data-view=cluster]")).to_have_text("Кластер")
+    for device in ("desktop", "phone"):
+        await page.set_viewport_size(VIEWPORTS[device])
+        await expect(page.locator("#nav [data-view=cluster]")).to_be_in_viewport(ratio=0.9)

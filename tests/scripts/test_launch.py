@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shlex
 import signal
 import socket
 from collections.abc import Iterator
@@ -15,17 +16,16 @@ import pytest
 import yaml
 
 from deskraft import Client
-from deskraft.api.sample_texts import SAMPLE_TEXTS
+from deskraft.api.sample_texts import SAMPLE_LOGIN, SAMPLE_TEXTS
 from deskraft.demo import SAMPLE, LaunchError, Record, chosen_config, server_urls
 from deskraft.demo.world import CLOSED_AFTER_DAYS, ITS_HOLDER, NOTE
 from deskraft.node.config.keyring import Keyring
 from deskraft.node.storage.backup_key import RecoveryKey
+from scripts.tools.cluster import cluster
 from scripts.tools.servers.proxies import certificates
-from tests.scripts.support.launch import START_SECONDS, Launch
+from tests.scripts.support.launch import START_SECONDS, WITHOUT_EXEC, Launch
 
 pytestmark = pytest.mark.system
-
-PASSWORD = "a pass phrase for the demo"
 
 
 @pytest.fixture
@@ -75,6 +75,44 @@ def test_demo_stops_cleanly_and_restarts_with_its_data(launch: Launch) -> None:
     assert process.wait(START_SECONDS) == 0
 
 
+def kill_node(launch: Launch, node_id: str) -> list[str]:
+    """Kill the node's latest process, and return the arguments of `deskraft` that the demo prints for a restart."""
+    before = launch.output()
+    os.kill(int(re.findall(rf"{node_id} .*process (\d+)", before)[-1]), signal.SIGKILL)
+    launch.wait_for(lambda: "press Enter" in launch.output().removeprefix(before))
+    return shlex.split(re.findall(r"to restart it: .* -m deskraft.console (.*)", launch.output())[-1])
+
+
+def test_demo_follows_nodes_restarted_by_command_or_enter_and_stops_them(tmp_path: Path) -> None:
+    keyboard, terminal = os.openpty()
+    use_terminal = f"os.dup2(os.open({os.ttyname(terminal)!r}, os.O_RDONLY | os.O_NOCTTY), 0)\n"
+    launch = Launch(tmp_path, cluster.patched(WITHOUT_EXEC + use_terminal))
+    restarted = []
+    try:
+        demo = launch.start()
+        launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
+        with (tmp_path / "restarted.log").open("wb") as log:
+            for node_id in ("n1", "n2", "n3"):
+                command = [*cluster.patched(""), *kill_node(launch, node_id)]
+                restarted.append(cluster.starter(command, log, dict(os.environ)))
+                launch.wait_for(lambda: f"starting again (process {restarted[-1].pid})" in launch.output())
+        kill_node(launch, "n1")
+        os.write(keyboard, b"\n")
+        launch.wait_for(lambda: launch.output().count("n1 is starting again") == 2)
+        launch.wait_for(lambda: (launch.data / "n1.log").read_text().count("event=started") == 2)
+        os.kill(demo.pid, signal.SIGINT)
+        assert demo.wait(START_SECONDS) == 0
+        for port in launch.ports:
+            socket.create_server(("127.0.0.1", port)).close()
+    finally:
+        launch.end()
+        for process in restarted:
+            if process.poll() is None:
+                os.kill(process.pid, signal.SIGKILL)
+        os.close(keyboard)
+        os.close(terminal)
+
+
 def use_sample_spaces(launch: Launch) -> None:
     path = launch.folder / "cluster.yml"
     document = yaml.safe_load(path.read_text())
@@ -82,14 +120,23 @@ def use_sample_spaces(launch: Launch) -> None:
     path.write_text(yaml.safe_dump(document))
 
 
-def test_demo_creates_sample_data(launch: Launch) -> None:
+def test_demo_keeps_password_and_sample_data_through_an_interrupted_start(launch: Launch) -> None:
     """The sample includes a floor plan, a closed day, guests, meetings, passes, a waitlist entry and four weeks of history."""
     use_sample_spaces(launch)
-    launch.start(password=PASSWORD)
+    process = launch.start()
+    launch.wait_for(lambda: "adding a sample office" in launch.output())
+    os.kill(process.pid, signal.SIGKILL)
+    process.wait(START_SECONDS)
+    assert (launch.data / "admin.password").stat().st_mode & 0o777 == 0o600
+    launch.start()
     launch.wait_for(lambda: "Ctrl-C stops" in launch.output())
+    launch.wait_for(lambda: not (launch.data / "admin.password").exists())
+    (password,) = re.findall(r"Password:      (\S+)", launch.output())
+    (sample_password,) = re.findall(rf"{SAMPLE_LOGIN} with the password (\S+)", launch.output())
     assert "not all" not in launch.output()
     with Client([f"http://127.0.0.1:{port}" for port in launch.ports[1::2]]) as client:
-        client.login("admin", PASSWORD)
+        client.login(SAMPLE_LOGIN, sample_password)
+        client.login("admin", password)
         space = next(each for each in client.spaces() if each.id == "hq")
         assert (len(space.seats), len(space.pictures)) == (40, 1)
         assert all(seat.x is not None and seat.width for seat in space.seats)
