@@ -21,14 +21,14 @@ MONTH_WORK = 12
 
 
 def drawable(transaction: Transaction, account: PassAccount, user_id: str, days: list[int]) -> list[Lot]:
-    """Return what the user can draw for these dates from the later months of the account's plan."""
+    """Return what the user can draw for these sorted dates from the later months of the account's plan."""
     plan = account.plan
     if plan is None or not plan.own_month or has_left(transaction.tables, user_id):
         return []
     later_days = range(plan.renews_on, last_drawable_day(transaction, plan) + 1)
     lots: list[Lot] = []
     for day in days:
-        if day in later_days and not any(lot.covers(day) for lot in lots):
+        if day in later_days and not (lots and lots[-1].covers(day)):
             month = _later_month(transaction, plan, day)
             lots.append(replace(month, amount=remaining(transaction, account, month)))
     return [lot for lot in lots if lot.amount > 0]

@@ -6,6 +6,8 @@ its timer or a booking reads the account first, and no booking is refused while 
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from msgspec.structs import replace
 
 from deskraft.statemachine.booking.passes.model import Lot, MonthlyPlan, PlanMonth
@@ -18,6 +20,7 @@ LONGEST_MONTH = 31
 RENEWAL_WORK = 20
 
 
+@lru_cache(maxsize=1024)
 def renewal_after(day: int, day_of_month: int) -> int:
     """Return the first renewal after a date: on `day_of_month`, or on the last day of a shorter month."""
     month = _month_start(day)
@@ -27,11 +30,13 @@ def renewal_after(day: int, day_of_month: int) -> int:
     return _renewal_in(_month_start(month + LONGEST_MONTH), day_of_month)
 
 
+@lru_cache(maxsize=1024)
 def renewal_before(renewal: int, day_of_month: int) -> int:
     """Return the renewal that precedes another."""
     return _renewal_in(_month_start(_month_start(renewal) - 1), day_of_month)
 
 
+@lru_cache(maxsize=1024)
 def year_after(day: int) -> int:
     """Return the date twelve months later."""
     month = _month_start(day)

@@ -11,6 +11,7 @@ from deskraft.statemachine.booking.front_desk.model import BookFor
 from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.passes.model import AccountKey, Adjustment, AdjustPasses, Lot, StartPlan
 from deskraft.statemachine.booking.undo.model import RestoreBooking
+from deskraft.statemachine.limits import MAX_SWITCHES
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.imports.model import ImportBookings
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY
@@ -225,3 +226,15 @@ def test_imported_balance_is_marked_from_rules_version_9(version: int, cause: st
     world = selling(version)
     assert world.admin(AdjustPasses((Adjustment("set", ANN, Lot(12)),))).ok
     assert [line.cause for line in world.state.passes.ledger.values()] == ["", cause]
+
+
+@pytest.mark.parametrize(("version", "parts"), [(8, MAX_SWITCHES + 9), (9, MAX_SWITCHES)])
+def test_refund_makes_a_limited_number_of_switches_from_rules_version_9(version: int, parts: int) -> None:
+    world = world_at(version)
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
+    minutes = [Lot(1, TODAY + number, (1 << 50) + number) for number in range(MAX_SWITCHES + 8)]
+    for lot in *minutes, Lot(120):
+        assert world.admin(AdjustPasses((Adjustment("grant", ANN._replace(unit="desk_hour"), lot),))).ok
+    for command in on_day(world, "first", 1), on_day(world, "second", 2), CancelBooking("first"):
+        assert world.do(command, scope="ann", session="s-ann").ok
+    assert len(world.state.passes.payments["second"].paid) == parts

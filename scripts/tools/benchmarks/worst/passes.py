@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from itertools import cycle
+from zlib import crc32
 
 from msgspec.structs import replace
 
@@ -94,13 +95,15 @@ def _give_due_plan(office: Office, key: AccountKey) -> None:
     office.state.passes.put_account(replace(office.state.passes.accounts[key], plan=plan))
 
 
-def _give_drawn_plan(office: Office, key: AccountKey, amount: int) -> None:
-    """Give an account a due own-month plan, from which one pass has been drawn for each date of a year."""
+def _give_drawn_plan(office: Office, key: AccountKey, amount: int, renews_ms: int) -> None:
+    """Give an account an own-month plan, from which one pass has been drawn for each date of a year."""
     first_day = date_of(0).toordinal()
-    plan = MonthlyPlan(amount, date_of(0).day, 0, first_day, office.now_ms, own_month=True)
+    plan = MonthlyPlan(amount, date_of(0).day, 0, first_day, renews_ms, own_month=True)
     advances = tuple(Advance(day, 1, SPACE, 1) for day in range(first_day, first_day + 366))
     account = office.state.passes.accounts.get(key) or PassAccount(key, 1)
-    office.state.passes.put_account(replace(account, plan=plan, advances=advances))
+    office.state.passes.put_account(
+        replace(account, number=crc32(repr(key).encode()), plan=plan, advances=advances)
+    )
 
 
 @command(AdjustPasses, "for a large group whose members wait")
@@ -130,8 +133,8 @@ def _renew(office: Office) -> None:
 
 @timer(LOT_DUE, "plans renew that are booked a year ahead")
 def _renew_drawn(office: Office) -> None:
-    for user_id in office.people[: office.size.table(1_000)]:
-        _give_drawn_plan(office, AccountKey(user_id, "", "desk_hour"), 60)
+    for user_id in office.people[-office.size.table(1_000) :]:
+        _give_drawn_plan(office, AccountKey(user_id, "", "desk_hour"), 60, office.now_ms)
 
 
 @command(AdjustPasses, "import")
@@ -173,7 +176,7 @@ def _cancel_paid_series(office: Office) -> Command:
 def _drawn_series(office: Office) -> Command:
     series = _paid_series(office, by_hour=True)
     for group_id in office.state.accounts.groups_of(REGULAR):
-        _give_drawn_plan(office, AccountKey("", group_id, "desk_hour"), 30 * 60)
+        _give_drawn_plan(office, AccountKey("", group_id, "desk_hour"), 30 * 60, 2 * office.now_ms)
     return series
 
 
