@@ -57,11 +57,13 @@ def pass_keeper(
     *,
     version_4: bool,
     desk_hours: bool,
+    own_month: bool,
 ) -> Chosen:
     """Choose an administrator's next action on passes. Some passes expire within seconds; if rooms exist, half are for room hours.
 
     With `version_4`, some passes are valid only for the earliest bookable dates, and some bookings are imported as paid.
     With `desk_hours`, the annex switches between days and hours, and the team has monthly plans.
+    With `own_month`, most of those plans pay for their own months.
     """
     for_rooms = rooms.is_ready(state) and rng.random() < 0.5
     space_id, size = (rooms.ROOMS, GRANT_MINUTES) if for_rooms else (ANNEX, 1)
@@ -81,7 +83,7 @@ def pass_keeper(
     if policy.desks_by_hour:
         unit, size = "desk_hour", GRANT_MINUTES
     if desk_hours and rng.random() < 0.25:
-        return _change_plan(state, AccountKey("", TEAM, unit), 2 * size, rng)
+        return _change_plan(state, AccountKey("", TEAM, unit), 2 * size, rng, own_month=own_month)
     if roll < 0.15:
         change = ((), (user_id,)) if TEAM in state.accounts.groups_of(user_id) else ((user_id,), ())
         return "members", ChangeGroup(TEAM, *change)
@@ -104,12 +106,18 @@ def pass_keeper(
     return "grant-passes", AdjustPasses((Adjustment("grant", key, lot),))
 
 
-def _change_plan(state: State, key: AccountKey, amount: int, rng: random.Random) -> Chosen:
+def _change_plan(
+    state: State, key: AccountKey, amount: int, rng: random.Random, *, own_month: bool
+) -> Chosen:
     """Stop a plan, or start a plan whose first month ends within seconds. It renews once, because its second month outlasts the run."""
     if rng.random() < 0.4:
         return "stop-plan", StopPlan(key)
     today = state.now_ms // CELL_MS // CELLS_PER_DAY + EPOCH_ORDINAL
     first_month = Lot(amount, today - 1, state.now_ms + rng.randint(1, 3_000))
+    if own_month and rng.random() < 0.8:
+        # The second month ends before, among or after the booked dates.
+        renews_on = date.fromordinal(LATER // CELLS_PER_DAY + EPOCH_ORDINAL + rng.choice((-1, 1, 5)))
+        return "start-plan", StartPlan(key, first_month, renews_on.day, 0, pays_for="own-month")
     return "start-plan", StartPlan(key, first_month, date.fromordinal(today).day, 0)
 
 
@@ -154,8 +162,9 @@ def pass_complaints(acts: list[Act], state: State, regulars: tuple[str, ...]) ->
             acknowledged[command.key] += command.lot.amount * has_started
             possible[command.key] += 2 * command.lot.amount * (outcome is None or has_started)
     for key, account in state.passes.accounts.items():
-        if not acknowledged[key] <= account.granted <= possible[key]:
-            yield f"{key} was granted {acknowledged[key]} passes, and has got {account.granted}"
+        granted = account.granted - sum(advance.amount for advance in account.advances)
+        if not acknowledged[key] <= granted <= possible[key]:
+            yield f"{key} was granted {acknowledged[key]} passes, and has got {granted}"
     is_required: dict[str, bool] = {}
     spent_on = {line.booking_id for line in state.passes.ledger.values() if line.kind == "spent"}
     # A handed-over booking may stay free only if its original had no pass of its own to give back.

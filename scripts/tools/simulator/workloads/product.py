@@ -245,7 +245,10 @@ class Product:
             person, chosen = program(person, name, state, rng)
         elif self._passes and state.version > 2 and rng.random() < PASSES_SHARE:
             desk_hours = world.settings.desk_hours and state.version >= SINCE["desk_hour"]
-            chosen = pass_keeper(name, state, REGULARS, rng, version_4=version_4, desk_hours=desk_hours)
+            own_month = world.settings.own_month and state.version >= SINCE["StartPlan.pays_for"]
+            chosen = pass_keeper(
+                name, state, REGULARS, rng, version_4=version_4, desk_hours=desk_hours, own_month=own_month
+            )
         elif self._quotas and rng.random() < QUOTA_SHARE:
             chosen = quota_keeper(person.id, name, state, REGULARS, rng)
         elif self._clerks and rng.random() < STAFF_SHARE:

@@ -50,12 +50,18 @@ class Alone:
         staff_lists: bool = False,
         undo: bool = False,
         desk_hours: bool = False,
+        own_month: bool = False,
         no_shows: bool = False,
         restored_share: float = RESTORED_SHARE,
     ) -> None:
         self.seed = seed
         self.settings = Settings(
-            version_4=version_4, staff_lists=staff_lists, undo=undo, desk_hours=desk_hours, no_shows=no_shows
+            version_4=version_4,
+            staff_lists=staff_lists,
+            undo=undo,
+            desk_hours=desk_hours,
+            own_month=own_month,
+            no_shows=no_shows,
         )
         self.calm = False
         self.state, self.twin = State(), State()
