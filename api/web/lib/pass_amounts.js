@@ -1,7 +1,8 @@
 // Texts for amounts of passes.
 
+import { clusterNow } from "./clock.js";
 import { PASS_UNITS_PER_DATE } from "./facts.js";
-import { translate } from "./i18n.js";
+import { knows, translate } from "./i18n.js";
 import { durationName, inWords } from "./time.js";
 
 /** Return whether a pass of this unit pays for a whole date, and not for an hour. */
@@ -24,8 +25,23 @@ export const renewalDay = (date) => inWords(date, { day: "numeric", month: "long
 export const renewalText = (date) =>
   date ? ` ${translate("passes.renews", { date: renewalDay(date) })}` : "";
 
+/** Return the sentence that says why passes are lacking, or else when they renew. It has a leading space, or is "". */
+export function shortageText({ shortage, renews_on: renewsOn }) {
+  const key = `passes.shortage.${shortage?.reason}`;
+  if (!knows(key)) return renewalText(renewsOn);
+  const { date, unit } = shortage;
+  return ` ${translate(key, { date: date && lastDayText(date), unit: unit && translate(`passes.unit.${unit}`) })}`;
+}
+
+/** Format the last day of passes. The year is named unless it is the current one. */
+function lastDayText(date) {
+  const isThisYear = date.startsWith(String(new Date(clusterNow()).getFullYear()));
+  return isThisYear ? renewalDay(date) : `${renewalDay(date)} ${date.slice(0, 4)}`;
+}
+
 /** Return the text of a `no-pass` refusal that names its unit. `left` is in days or minutes. */
-export function shortfallText({ unit, left, renews_on: renewsOn }) {
+export function shortfallText(refusal) {
+  const { unit, left } = refusal;
   const amount = amountText(isPerDate(unit) ? left : left / 60, unit);
-  return translate("passes.shortfall", { amount, renewal: renewalText(renewsOn) });
+  return translate("passes.shortfall", { amount, renewal: shortageText(refusal) });
 }

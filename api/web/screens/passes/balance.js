@@ -4,7 +4,7 @@ import { el } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
-import { amountText, deskUnit, renewalText } from "../../lib/pass_amounts.js";
+import { amountText, deskUnit, renewalDay, renewalText } from "../../lib/pass_amounts.js";
 import { deskPolicy } from "../../lib/policies.js";
 import { api } from "../../lib/requests.js";
 import { isAdmin, user } from "../../lib/session.js";
@@ -15,11 +15,19 @@ import { planText } from "./parts.js";
 
 /** Return whether all of a balance expires when its plan renews. */
 const isOnlyPlan = ({ lots, plan }) =>
-  lots.every((lot) => plan && lot.expires_on === daysAfter(plan.renews_on, -1));
+  lots.every((lot) => plan && (lot.expires_on ?? lot.valid_until) === daysAfter(plan.renews_on, -1));
+
+/** Return whether a balance's current amount says nothing about `date`, which lies in a later month or beyond a pack. */
+const differsOn = (date, { balance, left, plan }) =>
+  left !== balance || (plan?.pays_for === "own-month" && date >= plan.renews_on);
 
 /** Describe the sum of these balances in one unit. Beside a pack, the text says how much of it renews. */
-function unitText(unit, balances) {
+function unitText(unit, balances, date = "") {
   const ofUnit = balances.filter((balance) => balance.unit === unit);
+  if (date && ofUnit.some((balance) => differsOn(date, balance))) {
+    const forDate = ofUnit.reduce((sum, balance) => sum + balance.left, 0);
+    return translate("passes.youHaveFor", { amount: amountText(forDate, unit), date: renewalDay(date) });
+  }
   const total = ofUnit.reduce((sum, { balance }) => sum + balance, 0);
   const left = translate("passes.youHave", { amount: amountText(total, unit) });
   const plans = ofUnit.flatMap(({ plan }) => plan ?? []);
@@ -43,7 +51,7 @@ function allTexts(mine) {
   return [...[...units].map((unit) => unitText(unit, mine.balances)), ...limitTexts(mine)];
 }
 
-function deskTexts({ balances, monthly_limits: limits = [] }, space) {
+function deskTexts({ balances, monthly_limits: limits = [] }, space, date) {
   const policy = deskPolicy(space, user());
   const unit = deskUnit(policy);
   const hasPaidZone = space.zone_rules.some((rule) => rule.passes_required);
@@ -51,24 +59,27 @@ function deskTexts({ balances, monthly_limits: limits = [] }, space) {
   const texts = limits
     .filter((limit) => limit.space_id === space.id && limit.seat_kind === "desk")
     .map(limitText);
-  return pays ? [unitText(unit, balances), ...texts] : texts;
+  return pays ? [unitText(unit, balances, date), ...texts] : texts;
 }
 
 const counts = (space) => !isAdmin() && (requiresPasses(space) || hasMonthlyLimit(space));
 
 /**
  * Build the line for the desks of `space`, or for everything if there is no `space`. It follows changes until `stop()`.
- * It makes no request where neither passes nor monthly limits apply.
+ * It makes no request where neither passes nor monthly limits apply. With a `date`, which `setDate` changes, it
+ * shows what can pay for that date.
  */
-export function balanceLine(space = /** @type {any} */ (null)) {
+export function balanceLine(space = /** @type {any} */ (null), date = "") {
+  let chosenDate = date;
   const policy = space && counts(space) && deskPolicy(space, user());
   // A line that is certain to come has its room from the start, so that nothing moves under a finger.
   const hidden = !(policy?.passes_required || policy?.monthly_minutes);
   const node = el("p", { class: "passes-left", text: "\u00a0", hidden });
   const read = async () => {
     if (!(space ? [space] : await spaces([])).some(counts)) return [];
-    const mine = await api.get("/api/v1/me/passes?limit=1");
-    return space ? deskTexts(mine, space) : allTexts(mine);
+    const day = chosenDate;
+    const mine = await api.get(`/api/v1/me/passes?limit=1${day ? `&date=${day}` : ""}`);
+    return space ? deskTexts(mine, space, day) : allTexts(mine);
   };
   const draw = (texts) => {
     node.textContent = texts.join("\n");
@@ -84,5 +95,10 @@ export function balanceLine(space = /** @type {any} */ (null)) {
     ),
   );
   live.load();
-  return { node, stop: live.stop };
+  const setDate = (day) => {
+    if (day === chosenDate) return;
+    chosenDate = day;
+    live.load();
+  };
+  return { node, stop: live.stop, setDate };
 }

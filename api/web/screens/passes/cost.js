@@ -3,7 +3,7 @@
 import { el } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
-import { amountText, isPerDate, renewalText } from "../../lib/pass_amounts.js";
+import { amountText, isPerDate, shortageText } from "../../lib/pass_amounts.js";
 import { deskPolicy, policyOf } from "../../lib/policies.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { user } from "../../lib/session.js";
@@ -25,10 +25,11 @@ export const requiresPasses = (space) =>
 export const hasMonthlyLimit = (space) =>
   Boolean(deskPolicy(space, user()).monthly_minutes || space.room_policy?.monthly_minutes);
 
-function costText({ unit, amount, balance, affordable, expired, renews_on: renewsOn }, repeats) {
+function costText(cost, repeats) {
+  const { unit, amount, affordable, expired } = cost;
   if (!unit) return translate("passes.cost.free");
-  const values = { amount: amountText(amount, unit), balance: amountText(balance, unit) };
-  if (!affordable) return translate("passes.cost.short", values) + renewalText(renewsOn);
+  const values = { amount: amountText(amount, unit), balance: amountText(cost.left ?? cost.balance, unit) };
+  if (!affordable) return translate("passes.cost.short", values) + shortageText(cost);
   if (expired) return translate("passes.refund.expired", { amount: amountText(expired, unit) });
   if (amount < 0) return translate("passes.cost.refund", values);
   if (repeats && (amount || isPerDate(unit)))

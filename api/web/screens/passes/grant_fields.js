@@ -1,5 +1,6 @@
 // The form fields that describe a grant of passes: a pack or a monthly plan.
 
+import { clusterNow } from "../../lib/clock.js";
 import { ValidationError } from "../../lib/components.js";
 import { choice, el } from "../../lib/dom.js";
 import { PASS_UNITS } from "../../lib/facts.js";
@@ -18,6 +19,18 @@ export function amountOf(input, unit) {
   return amount;
 }
 
+/** Return the chosen first renewal, or undefined. Throws a ValidationError unless it lies within a month. */
+function renewalOf({ value }) {
+  if (!value) return undefined;
+  const now = new Date(clusterNow());
+  const inMonths = (months, day) => Date.UTC(now.getFullYear(), now.getMonth() + months, day);
+  const latest = Math.min(inMonths(1, now.getDate()), inMonths(2, 0));
+  const chosen = Date.parse(value);
+  if (chosen <= inMonths(0, now.getDate()) || chosen > latest)
+    throw new ValidationError(translate("passes.firstRenewalWrong"));
+  return value;
+}
+
 /**
  * Build the fields, starting from `preset.unit` and `preset.amount`. With `preset.isBrief`, the unit is fixed and the
  * optional fields are folded. `read()` returns the grant's body without its holder.
@@ -31,14 +44,19 @@ export function grantFields(preset) {
   const monthlyHint = el("p", { class: "note", text: translate("passes.monthlyHint"), hidden: true });
   const validUntil = dateInput({ name: "valid_until" });
   const validity = field(translate("passes.expires"), validUntil, translate("passes.expiresHint"));
+  const renewsOn = dateInput({ name: "renews_on" });
+  const renewal = field(translate("passes.firstRenewal"), renewsOn, translate("passes.firstRenewalHint"));
+  renewal.hidden = true;
   const reason = textInput("reason", { required: false });
   monthly.addEventListener("change", () => {
     validity.hidden = monthly.checked;
     monthlyHint.hidden = !monthly.checked;
+    renewal.hidden = !monthly.checked;
   });
   const plan = check(translate("passes.monthly"), monthly);
   const details = [
     monthlyHint,
+    renewal,
     validity,
     field(translate("passes.note"), reason, translate("passes.reasonHint")),
   ];
@@ -54,11 +72,14 @@ export function grantFields(preset) {
           plan,
           details,
         ],
+    /** @returns {any} */
     read: () => ({
       unit: unit.value,
       amount: amountOf(amount, unit.value),
       reason: reason.value,
-      ...(monthly.checked ? { repeat: "monthly" } : { valid_until: validUntil.value || undefined }),
+      ...(monthly.checked
+        ? { repeat: "monthly", pays_for: "own-month", renews_on: renewalOf(renewsOn) }
+        : { valid_until: validUntil.value || undefined }),
     }),
   };
 }

@@ -17,6 +17,8 @@ const PATH = "/api/v1/me/passes";
 
 function howText(balances) {
   const how = translate(balances.some(({ unit }) => isPerDate(unit)) ? "passes.how" : "passes.howHours");
+  if (balances.some(({ plan }) => plan?.pays_for === "own-month"))
+    return `${how} ${translate("passes.howOwnMonth")} ${translate("passes.howPlan")}`;
   return balances.some(({ plan }) => plan) ? `${how} ${translate("passes.howPlan")}` : how;
 }
 

@@ -35,12 +35,14 @@ export function planText(plan, unit) {
 }
 
 /** Format the terms of each part of a balance, and its monthly plan. */
-export function lotsText({ lots, unit, plan }) {
+export function lotsText({ lots, unit, plan, drawn_ahead: drawn, not_covered: notCovered }) {
   const terms = (lot) => termsText(lot) || translate("passes.noExpiry");
   const texts = lots.map((lot) =>
     lots.length > 1 ? `${amountText(lot.amount, unit)}: ${terms(lot)}` : terms(lot),
   );
   if (plan) texts.push(planText(plan, unit));
+  if (drawn) texts.push(translate("passes.drawnAhead", { amount: amountText(drawn, unit) }));
+  if (notCovered) texts.push(translate("passes.notCovered", { amount: amountText(notCovered, unit) }));
   return texts.join(" · ");
 }
 
@@ -70,6 +72,10 @@ export const balanceTable = (rows, { named = false, actions = false } = {}) =>
 
 /** Return a ledger entry's title, such as "Refunded (closed or out of service): Headquarters, 1 December". */
 function lineTitle(line) {
+  if (line.kind === "advanced") {
+    const title = translate(line.amount > 0 ? "passes.kind.advanced" : "passes.advanceSettled");
+    return line.date ? `${title}: ${dayName(line.date)}` : title;
+  }
   const isMove = line.cause === "moved";
   const [kind, cause] = [`passes.${isMove ? "moved" : "kind"}.${line.kind}`, `passes.cause.${line.cause}`];
   const space = line.space_id && spaceName(line.space_id);
@@ -172,6 +178,8 @@ export function showWarnings(response) {
   if (names) toast(translate("passes.exempt", { names }));
   const byDay = byDayText(response.warnings ?? []);
   if (byDay) toast(byDay);
+  if (response.warnings?.some((warning) => warning.code === "short-first-period"))
+    toast(translate("passes.shortPeriod", { date: renewalDay(response.valid_until) }));
   const unusable = (response.warnings ?? []).filter((warning) => warning.code === "unusable-passes");
   for (const [unit, warnings] of Map.groupBy(unusable, (warning) => warning.unit)) {
     const more = warnings.length > MAX_NAMED ? "…" : "";

@@ -1,11 +1,11 @@
 // The staff screen for passes: all balances, the ledger, grants, corrections and exports.
 
-import { linkButton, pageHead } from "../../lib/components.js";
+import { linkButton, pageHead, ValidationError } from "../../lib/components.js";
 import { choice, el, fill } from "../../lib/dom.js";
 import { saveExport } from "../../lib/download.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
-import { amountText, deskUnit } from "../../lib/pass_amounts.js";
+import { amountText, deskUnit, renewalDay } from "../../lib/pass_amounts.js";
 import { adminPath, api } from "../../lib/requests.js";
 import { hash } from "../../lib/route.js";
 import { keepingFocus, rowActions } from "../../lib/row_actions.js";
@@ -25,6 +25,7 @@ import {
   pagedSection,
   showWarnings,
 } from "./parts.js";
+import { confirmNewAmount, laterBookings } from "./plan_change.js";
 
 const ALL = "/api/v1/admin/passes";
 
@@ -58,10 +59,22 @@ export async function grant(balances, member = /** @type {any} */ (null)) {
       const whose = holder.value
         ? { group_id: holder.value }
         : { user_id: member?.id ?? (await picker.read()).id };
-      return await api.post(ALL, { ...whose, ...fields.read() });
+      const terms = fields.read();
+      const { unit, amount } = terms;
+      if (terms.renews_on) await checkRenewalKept(whose, terms);
+      if (terms.repeat && !(await confirmNewAmount({ ...whose, unit, amount }))) return null;
+      return await api.post(ALL, { ...whose, ...terms });
     },
   });
   report(line);
+}
+
+/** Throw a ValidationError if the holder has a plan that renews on another date, which a second plan cannot move. */
+async function checkRenewalKept(whose, { unit, renews_on: renewsOn }) {
+  const { items } = await api.get(ALL, whose);
+  const plan = items.find((balance) => balance.unit === unit && balance.group?.id === whose.group_id)?.plan;
+  if (plan && plan.renews_on !== renewsOn)
+    throw new ValidationError(translate("passes.renewalKept", { date: renewalDay(plan.renews_on) }));
 }
 
 /** Say what a change has done. `line` is its ledger entry, or nothing if the dialog was dismissed. */
@@ -73,14 +86,16 @@ function report(line) {
   showWarnings(line);
 }
 
-const stopPlan = (balance) =>
-  form({
+async function stopPlan(balance) {
+  const plan = { ...holderOf(balance), unit: balance.unit };
+  return await form({
     title: `${translate("passes.stopPlan")}: ${holderText(balance)}`,
     send: translate("passes.stopPlan"),
     danger: true,
-    content: el("p", { text: translate("passes.stopPlanHint") }),
-    work: () => api.post(`${ALL}/stop-plan`, { ...holderOf(balance), unit: balance.unit }),
+    content: [el("p", { text: translate("passes.stopPlanHint") }), await laterBookings(plan)],
+    work: () => api.post(`${ALL}/stop-plan`, plan),
   });
+}
 
 /** Return the row actions for a balance. `redraw` is called after each. */
 export function balanceActions(balance, redraw) {

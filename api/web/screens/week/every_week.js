@@ -79,7 +79,9 @@ function bookingsLeft(space, days, desks) {
   const limit = policyOf(space, user())?.live_bookings ?? Infinity;
   const cost = days.find((day) => day.offer?.cost)?.offer.cost;
   const passes =
-    cost && desks.some((desk) => desk.paid) ? cost.balance / averagePrice(desks, cost.unit) : Infinity;
+    cost && desks.some((desk) => desk.paid)
+      ? (cost.left ?? cost.balance) / averagePrice(desks, cost.unit)
+      : Infinity;
   return Math.max(0, Math.min(limit - held, passes));
 }
 
