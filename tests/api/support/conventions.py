@@ -16,5 +16,6 @@ QUERIES = {
     "/api/v1/admin/reports/bookings": "?from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/reports/people": "?from=2026-12-01&to=2026-12-01",
     "/api/v1/admin/export": "?what=people",
+    "/api/v1/admin/passes/plan-change": "?group_id=team&unit=day",
 }
 TAGGED = [call for call in API_ROUTES if call.tagged]
