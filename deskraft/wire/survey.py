@@ -43,9 +43,12 @@ class Survey:
         self.not_serving = self._named_in(lambda condition: condition.not_serving)
         self.lacking_time_zones = self._named_in(lambda condition: condition.lacking_time_zones)
         self.wrong_clocks = self._named_in(lambda condition: condition.wrong_clocks)
-        if condition := self.conditions.get(self.newest.node_id):
-            self.low_disks = condition.low_disks
-            self.disks_full = condition.disks_full
+        # The leader's condition decides about the disks. A follower's stands in for a leader before 0.9.0.
+        sources = [self.newest.node_id, *sorted(self.up)]
+        self.condition = next(filter(None, map(self.conditions.get, sources)), None)
+        if self.condition:
+            self.low_disks = self.condition.low_disks
+            self.disks_full = self.condition.disks_full
         else:
             self.low_disks = len(
                 {member.id for member in self.members if member.disk_low} & self.voters & self.up

@@ -70,7 +70,7 @@ def verdict_of(
         problems=problems,
         time_ahead_seconds=gap_seconds,
         clock_alarm=clock_alarm,
-        condition=survey.conditions.get(survey.newest.node_id),
+        condition=survey.condition,
     )
 
 

@@ -166,6 +166,10 @@ def test_half_failure_is_in_the_verdict_and_is_a_fault_for_the_doctor(size, faul
     assert any(finding.about == "spare" for finding in found) == ("none may fail" in text)
 
 
+def test_follower_reports_full_disks_for_a_leader_without_a_condition():
+    assert verdict(views(3), [own_verdict("n2", low_disks=3, disks_full=True)]).state == "unavailable"
+
+
 def test_recovered_node_is_healthy_before_its_next_heartbeat():
     assert verdict(views(3), [own_verdict("n1", not_serving=["n2"]), own_verdict("n2")]).state == "healthy"
 
