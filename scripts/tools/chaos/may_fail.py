@@ -11,6 +11,7 @@ import os
 import random
 import signal
 import tempfile
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
@@ -31,6 +32,7 @@ from scripts.tools.cluster.raw import Raw, slot
 FAULT_SECONDS = 3600.0  # Longer than any run.
 SETTLE_SECONDS = 10.0  # The time within which docs/operating/monitoring.md promises a fault in the verdict.
 REJOIN_SECONDS = 4.0  # The time for the verdict to settle after a restart.
+WATCH_SECONDS = 1.0
 BOOKING_SECONDS = 15.0
 # A dead node's free space counts for a minute, which would hide a low disk from the booking after the kill.
 RESERVE_SECONDS = 2.0
@@ -123,10 +125,15 @@ async def _try_each_node(at: Field, user: Raw) -> list[Verdict]:
 
 
 async def _verdict(cluster: ProcessCluster) -> Verdict:
-    """Return the verdict of `deskraft cluster status` without a log-in."""
+    """Return the verdict of `deskraft cluster status` without a log-in; the boldest one, if the fault comes and goes."""
+    verdicts: list[Verdict] = []
+    until = time.monotonic() + WATCH_SECONDS
     async with Client(cluster.urls) as client:
-        views = await ask_all(client)
-        return verdict(views, await ask_verdicts(client, views))
+        while not verdicts or time.monotonic() < until:
+            views = await ask_all(client)
+            verdicts.append(verdict(views, await ask_verdicts(client, views)))
+            await asyncio.sleep(WATCH_SECONDS / 10)
+    return max(verdicts, key=lambda view: view.may_fail)
 
 
 def main() -> None:

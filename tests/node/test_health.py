@@ -1,0 +1,51 @@
+"""A running member feeds its health checks with its real syncs and reads. `tests/simulation` tests the checks' rules."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from deskraft.node import member as member_module
+from scripts.tools.members.harness import register
+from tests.node.support.member import trio, until
+
+__all__ = ["trio"]
+
+pytestmark = pytest.mark.system
+
+
+@pytest.fixture
+async def leader(trio, monkeypatch):
+    monkeypatch.setattr(member_module, "CHECK_SECONDS", 0.1)
+    await trio.start()
+    await trio.bootstrapped()
+    members = trio.members.values()
+    await until(
+        lambda: all(member.statistics().snapshots_written for member in members), "the first snapshots"
+    )
+    await until(lambda: any(member.is_active_leader for member in members), "a leader")
+    return next(member for member in members if member.is_active_leader)
+
+
+async def test_leader_with_slow_syncs_hands_over_and_logs_why(trio, leader, monkeypatch, caplog):
+    caplog.set_level("INFO", "deskraft.member")
+    journal = leader._driver.pipeline.log
+    append = journal.append
+    monkeypatch.setattr(journal, "append", lambda *args: (time.sleep(0.1), append(*args)))
+    for number in range(100):
+        assert (await trio.execute(leader.node_id, register(f"user{number}"))).ok
+        if leader.status().role == "follower":
+            break
+    assert leader.status().role == "follower"
+    assert "disk is slow, so it hands leadership over" in caplog.text
+    assert leader.statistics().recent_sync_seconds >= 0.1
+
+
+async def test_leader_reports_a_connected_follower_that_refuses_requests(trio, leader, monkeypatch):
+    follower = next(member for member in trio.members.values() if member is not leader)
+    with monkeypatch.context() as patch:
+        patch.setattr(follower._driver.core, "_apply_committed", lambda: None)
+        assert (await trio.execute(leader.node_id, register("ann"))).ok
+        await until(lambda: leader.statistics().condition.not_serving == [follower.node_id], "the fault")
+    await until(lambda: not leader.statistics().condition.not_serving, "the recovery")
