@@ -9,12 +9,13 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Sequence
+from functools import cache
 from pathlib import Path
 
 import pytest
 
 TESTS = Path(__file__).parent
-SYSTEM_DIRECTORIES = {"browser", "chaos", "integration", "other_browsers"}
+SYSTEM_DIRECTORIES = {"browser", "chaos", "integration", "other_browsers", "simulation"}
 # A first-tier test that takes longer is named in the verdict. The limit allows for cores that other tests use too.
 SLOW_SECONDS = 5.0
 SLOW_ACCEPTANCE_SECONDS = 30.0
@@ -46,6 +47,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items[:] = [item for item in items if bool(item.get_closest_marker("system")) == (tier == "system")]
 
 
+@cache
 def _is_in_system_directory(path: Path) -> bool:
     return any(path.is_relative_to(TESTS / directory) for directory in SYSTEM_DIRECTORIES)
 

@@ -65,6 +65,7 @@ async def ids_of(node: Node, admin: str) -> dict[str, str]:
     }
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("call", TAGGED, ids=operation_id)
 @pytest.mark.usefixtures("loopback_webhooks")
 async def test_get_returns_etag_and_304_when_unchanged(node: Node, call: Endpoint) -> None:

@@ -43,6 +43,7 @@ async def served_examples(node):
     }
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("days", [40, 1000])
 async def test_dated_examples_succeed_however_long_the_node_has_run(node, days):
     await served_examples(node)

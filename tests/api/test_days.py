@@ -279,6 +279,7 @@ async def test_series_keeps_local_time_across_dst_change(node: Node) -> None:
 #   https://github.com/meeting-room-booking-system/mrbs-code/issues/932
 # - After the provider's time zone changes, an appointment cannot be rescheduled.
 #   https://github.com/alextselegidis/easyappointments/issues/1789
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("before", "after"),
     [

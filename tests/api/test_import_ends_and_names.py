@@ -80,6 +80,7 @@ async def test_bare_duration_takes_the_unit_that_the_user_chooses(node):
     assert await times(node, "Start;Duration", f"{DAY} 09:00;60", answers=answers) == ["02 09:00-10:00"]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("duration", [time(2), timedelta(hours=2)])
 async def test_workbook_gives_a_duration_as_a_time_cell(node, duration):
     table = workbook(["Desk", "Guest", "Start", "Duration"], ["A1", "Vera", f"{DAY} 09:00", duration])

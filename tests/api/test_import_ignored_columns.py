@@ -56,6 +56,7 @@ async def test_seats_that_also_differ_in_floor_are_refused_until_the_answer(node
     assert tally(await send(node, "seats", table, answers=SEPARATE))[0] == 2
 
 
+@pytest.mark.system
 async def test_job_separates_seats(node):
     table = "Desk,Wing\n" + "".join(f"{number},{wing}\n" for wing in "NESW" for number in range(52))
     async with Client(str(node.client.make_url("")), token=await node.admin()) as client:

@@ -90,6 +90,7 @@ async def silent_changes(node, name):
     return silent
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", TABLES)
 async def test_changing_any_imported_table_cell_changes_stored_data_or_import_report(node, name):
     assert await silent_changes(node, name) == []

@@ -74,6 +74,7 @@ def block_suspends_nothing(patch):
     patch.setattr(gates, "LIST_BLOCK_SUSPENDS", 99)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("plant", "seed", "complaint"),
     [
@@ -141,6 +142,7 @@ def no_advice_is_sent(patch):
     patch.setattr(advice, "recipient", lambda *_: "")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("plant", "complaint"),
     [

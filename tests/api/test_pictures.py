@@ -121,6 +121,7 @@ async def test_floor_plan_picture_is_uploaded_served_and_deleted(node: Node) -> 
     assert not (await space(node))["pictures"]
 
 
+@pytest.mark.system
 @pytest.mark.filterwarnings("ignore:Sending a large body directly")
 async def test_invalid_oversized_or_unauthorised_picture_upload_is_rejected(node: Node) -> None:
     admin = await node.admin()

@@ -200,6 +200,7 @@ def expected(cause: Cause, *effects: Effect) -> dict[Access, bool]:
     return {each: TABLE[each][cause] in effects for each in Access if each is not Access.STREAM}
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("cause", "by_administrator"),
     [

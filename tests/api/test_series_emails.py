@@ -120,6 +120,7 @@ async def test_date_in_the_far_future_is_one_exception_in_text_and_calendar(team
         await team.step(*EVERYONE)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("repeat", [{}, {"rrule": f"{WEEKLY}3"}], ids=["once", "weekly"])
 async def test_mailbox_keeps_meeting_while_any_entry_has_its_address(team, repeat):
     path = await team.book("bob", **repeat)

@@ -132,6 +132,7 @@ def test_unterminated_template_literal_is_rejected() -> None:
         minified("const text = `a ${b}")
 
 
+@pytest.mark.system
 @pytest.mark.skipif(not TYPESCRIPT.exists(), reason="needs `npm ci`, as ./scripts/test does it")
 def test_minifying_preserves_syntax_tree() -> None:
     """The TypeScript parser must produce the same syntax tree for the original and the minified source."""

@@ -322,6 +322,7 @@ async def test_no_heading_decides_the_order_of_day_and_month(node):
     assert [line["code"] for line in (await send(node, "bookings", table))["lines"]] == ["ambiguous-date"]
 
 
+@pytest.mark.system
 async def test_totals_row_of_an_excel_table_is_skipped(node):
     def mark(sheet):
         sheet.add_table(Table(displayName="Desks", ref="A1:B4", totalsRowCount=1))

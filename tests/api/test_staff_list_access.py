@@ -218,6 +218,7 @@ async def test_refused_list_stores_its_doubts_once_and_ends_none(node):
     assert (accounts(node), await notices(node)) == (before, [1, 2])
 
 
+@pytest.mark.system
 async def test_refused_job_stores_its_doubts_except_in_a_dry_run(node):
     await holding(node, PREDECESSOR)
     table = f"{staff(*range(10, 220))}{SUCCESSOR}\n"
@@ -229,6 +230,7 @@ async def test_refused_job_stores_its_doubts_except_in_a_dry_run(node):
     assert (await reset_goes_to(node, IDA), await notices(node)) == (None, [1])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("address", "stored"), [("", 1), (IDA, MAX_HELD_ROWS)])
 async def test_list_with_too_many_held_rows_stores_the_doubts_that_fit(node, address, stored):
     await night(node, row())

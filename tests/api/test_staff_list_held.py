@@ -256,6 +256,7 @@ async def test_hold_needs_people_and_rules_version_7(node):
     )
 
 
+@pytest.mark.system
 async def test_job_holds_rows(node):
     await holding(node, f"Ida Falk,{IDA}")
     jobs = []

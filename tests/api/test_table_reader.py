@@ -201,6 +201,7 @@ def test_workbook_that_decompresses_beyond_limit_is_rejected():
     assert refusal(out.getvalue()) == (1, "workbook-too-large")
 
 
+@pytest.mark.system
 @settings(max_examples=300, deadline=None)
 @given(st.lists(st.text("=+-@,;\t\r\n\"' a", max_size=6), min_size=2, max_size=3), st.sampled_from(",;"))
 def test_escaped_csv_cell_is_not_a_formula_under_any_separator(texts, written_with):

@@ -179,6 +179,7 @@ async def test_failed_logins_for_many_usernames_throttle_the_ip_address(
         await guess(here, "another")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("domain", ["", "@example.org"])
 async def test_address_counts_each_typo_once_and_no_right_password(node: Node, domain: str) -> None:
     await node.register("alice")

@@ -97,6 +97,7 @@ ZONES = [
 ]
 
 
+@pytest.mark.system
 @given(
     st.sampled_from(ZONES),
     st.dates(date(2000, 1, 2), date(2100, 12, 30)),
@@ -118,6 +119,7 @@ def test_opening_hours_of_consecutive_days_do_not_overlap_and_pass_slot_validati
         assert validate_slots(grid_for(here, window.start_cell, 3, None), slot, window.start_cell, 1) is None
 
 
+@pytest.mark.system
 @given(st.sampled_from(ZONES), st.dates(date(2000, 1, 2), date(2100, 12, 30)), st.integers(0, 1440))
 def test_local_time_converts_to_earliest_instant_at_or_after_that_time(
     zone: str, day: date, minutes: int

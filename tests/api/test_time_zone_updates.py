@@ -109,6 +109,7 @@ def upgrade(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callabl
     use(before)
 
 
+@pytest.mark.system
 async def test_bookings_shifted_by_tzdata_change_in_upgrade_are_reported(
     node: Node, upgrade: Callable[[], None]
 ) -> None:

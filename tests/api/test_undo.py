@@ -184,6 +184,7 @@ async def test_front_desk_gives_a_reason_and_its_undo_brings_the_meeting_back_to
     await team.step(*EVERYONE)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_delivered", [True, False])
 @pytest.mark.parametrize("cancels", ["date", "series"])
 async def test_date_returns_to_its_series_in_every_calendar(team, cancels, is_delivered):
@@ -252,6 +253,7 @@ async def test_fixed_desk_that_was_assigned_since_keeps_its_seat(office):
     await refused(office, path, 409, "seat-taken")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("is_anew", "days"), [(False, 0), (True, 0), (False, 40), (True, 40)])
 async def test_restored_date_takes_the_later_changes_of_its_series(team, is_anew, days):
     series = await team.book("bob", "vera", start="2027-03-02T10:00", rrule="FREQ=WEEKLY;COUNT=3")

@@ -377,6 +377,7 @@ def test_checker_matches_brute_force(
         assert verdict.ok or not right
 
 
+@pytest.mark.system
 @settings(max_examples=25, deadline=None)
 @given(st.integers(0, 1 << 30), st.sampled_from([0.5, 3.0, 8.0]), st.sampled_from([0.0, 0.02]))
 def test_checker_accepts_long_valid_history_quickly(seed: int, spread: float, lost: float) -> None:

@@ -46,6 +46,7 @@ def stream(body: str, status: int = 200) -> Callable[[], web.StreamResponse]:
     return lambda: web.Response(text=body, content_type="text/event-stream", status=status)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
 @given(cuts=st.lists(st.integers(1, 9), min_size=1, max_size=30))
 def test_sse_parser_is_independent_of_chunk_boundaries(end: str, cuts: list[int]) -> None:

@@ -63,6 +63,7 @@ async def test_call_passes_two_hung_nodes(nodes: list[FakeNode], transport: Tran
     assert (await transport.call(CALL, PATIENCE_SECONDS)).server == nodes[2].url
 
 
+@pytest.mark.system
 async def test_hang_is_detected_with_a_full_pool(nodes: list[FakeNode], transport: Transport) -> None:
     nodes[0].silent = True
     calls = [transport.call(CALL, PATIENCE_SECONDS) for _ in range(MAX_CONNECTIONS + 10)]
@@ -85,6 +86,7 @@ async def test_stream_does_not_wait_for_hung_node(nodes: list[FakeNode], transpo
                 pass
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "delays_seconds",
     [(0, 0, 0), (0.6, 0.6, 0.6), (1.8, 0.6, 0.6), (0.9, 0.3, 0.5), (1, 60, 60)],

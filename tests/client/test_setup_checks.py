@@ -24,6 +24,7 @@ async def api_node():
         yield node
 
 
+@pytest.mark.system
 async def test_admin_tests_sso_provider_and_email_delivery(api_node, tmp_path, monkeypatch):
     browser = urllib.request.build_opener(
         urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor()

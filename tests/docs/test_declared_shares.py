@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cache
 
 import pytest
 
@@ -11,6 +12,7 @@ from scripts.tools.reference.shares import SHARES, Share, declared, problems
 from scripts.tools.reference.source import ROOT, sources
 
 
+@cache
 def all_limits() -> list[str]:
     return [
         f"{path.removesuffix('.py').replace('/', '.')}.{match[1]}"

@@ -4,6 +4,8 @@ import ast
 import re
 import sys
 
+import pytest
+
 from scripts.tools.scenarios.__main__ import main as play
 from tests.docs.support.one_booking import ROOT, definition
 
@@ -22,6 +24,7 @@ def test_renamed_or_moved_function_is_detected():
     assert definition("Core.propose", "node/pipeline.py") is None
 
 
+@pytest.mark.system
 def test_scenario_of_page_runs_each_linked_function_of_consensus_and_rules():
     """The scenario has no HTTP and cancels nothing, so the API's functions and `cancel_booking` are left out."""
     expected = {

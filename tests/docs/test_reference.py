@@ -19,6 +19,7 @@ def test_generated_reference_pages_are_up_to_date():
     assert outdated(render()) == [], "run .venv/bin/python scripts/make_reference.py"
 
 
+@pytest.mark.system
 def test_on_demand_pages_list_types_records_and_defects():
     pages = render(ON_DEMAND_PAGES)
     assert "\n## BookBody\n" in pages["types.md"]

@@ -66,6 +66,7 @@ def test_stale_reference_is_detected(reference: str) -> None:
     assert is_stale(reference)
 
 
+@pytest.mark.system
 def test_imports_form_no_cycle() -> None:
     """Type-only and function-level imports count too. On a cycle, `prepare` raises CycleError with the modules involved."""
     graph = grimp.build_graph("deskraft", cache_dir=None)

@@ -243,6 +243,7 @@ def test_new_leader_snapshots_do_not_force_throttled_follower_to_install_one(
     assert leader.journal.first_index == snapshot_index - 3
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("trims_closely")
 @pytest.mark.parametrize("why", ["down", "too many bytes", "too many entries"])
 def test_log_retained_for_follower_is_trimmed_if_it_is_down_or_too_far_behind(

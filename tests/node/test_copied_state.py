@@ -95,6 +95,7 @@ def test_healthy_leader_and_its_copy_tie_with_a_corrupt_member(monkeypatch):
     assert_tie(table, "n1 and n3 (a copy of n1) against n2")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("second_source", "sources"), [("n1", "n1"), ("n4", "n1, n4")])
 def test_two_copies_or_a_chain_of_copies_do_not_stop_two_healthy_members(second_source, sources, monkeypatch):
     table = bootstrapped(5, monkeypatch)
@@ -107,6 +108,7 @@ def test_two_copies_or_a_chain_of_copies_do_not_stop_two_healthy_members(second_
     assert_tie(table, f"n1 and n4 (a copy of n1) and n5 (a copy of {sources}) against n2 and n3")
 
 
+@pytest.mark.system
 def test_three_healthy_members_stop_a_corrupt_member_and_its_copy(monkeypatch):
     table = bootstrapped(5, monkeypatch)
     table.crash("n4")

@@ -68,6 +68,7 @@ def recover(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, source: str) -> Res
     return CliRunner().invoke(main, ["cluster", "recover", "--from", str(tmp_path / source), "--yes"])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("source", ["data/n1", "data", "copy"])
 def test_recovery_is_refused_if_majority_survives_in_directories_not_given_as_source(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, source: str

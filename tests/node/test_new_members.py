@@ -25,6 +25,8 @@ from scripts.tools.model.builders import World
 from tests.node.support.disaster_recovery import left_by
 from tests.node.support.verification import KEY, SEGMENT_BYTES
 
+pytestmark = pytest.mark.system
+
 
 def members(*numbers: int, learner: int = 0) -> Configuration:
     entries = (MemberEntry(f"n{i}", f"h{i}:7001", f"h{i}:8001", i != learner, f"{i:032x}") for i in numbers)

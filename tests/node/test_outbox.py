@@ -79,6 +79,7 @@ def test_non_leader_delivers_no_events_and_discards_its_delivery_queue() -> None
     assert outbox.dispatches == {}
 
 
+@pytest.mark.system
 def test_failing_event_blocks_only_later_events_about_same_entity() -> None:
     """The failing event is retried with growing backoff, measured in log time, until it becomes a dead letter."""
     world = with_hooks("hook")
@@ -265,6 +266,7 @@ def test_broken_destination_delays_no_other_destination_and_uses_bounded_memory(
     assert world.state.outbox.sinks["well"].delivered == 720
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("kind", ["mail", "webhook"])
 def test_failing_events_of_one_account_do_not_block_mail_to_others(
     monkeypatch: pytest.MonkeyPatch, kind: SinkKind
@@ -298,6 +300,7 @@ def test_failing_events_of_one_account_do_not_block_mail_to_others(
     assert list(outbox.held[kind])[:10] == failing[:10]
 
 
+@pytest.mark.system
 def test_cursor_advances_past_filtered_out_events_only_in_batches() -> None:
     world = with_hooks("hook")
     desk = Desk(world, wants={"webhook": lambda *_: False})

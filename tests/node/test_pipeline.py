@@ -303,6 +303,7 @@ def test_snapshot_waits_for_disk_space_while_journal_continues(monkeypatch: pyte
     assert not bench.stops
 
 
+@pytest.mark.system
 def test_journal_size_triggers_snapshots_at_even_intervals(monkeypatch: pytest.MonkeyPatch) -> None:
     """Journal segments that are retained for the previous snapshot do not delay the next snapshot."""
     limit = 8 << 10

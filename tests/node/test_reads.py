@@ -410,6 +410,7 @@ def test_full_queue_fails_commands_as_overloaded(monkeypatch: pytest.MonkeyPatch
     assert table.execute(one, 200, register("ann")).ok, "afterwards there is room again"
 
 
+@pytest.mark.system
 def test_overloaded_leader_eventually_serves_all_retrying_callers(monkeypatch: pytest.MonkeyPatch) -> None:
     """A hundred callers retry after each failure while the log accepts about ten commands a second, and all of them succeed.
 

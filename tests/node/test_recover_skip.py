@@ -93,6 +93,7 @@ def audited(world, what):
     return [(each.subject, each.detail) for each in world.state.audit if each.what == what]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("version", VERSIONS)
 def test_recovery_skips_only_the_failing_command(tmp_path, monkeypatch, version):
     folders, last = members(tmp_path, with_a_bad_booking, version)

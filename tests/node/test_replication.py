@@ -541,6 +541,7 @@ def test_undecodable_command_does_not_affect_rest_of_batch() -> None:
     assert table.run(2.0, table.agreed)
 
 
+@pytest.mark.system
 @settings(max_examples=300, deadline=None)
 @given(st.binary(max_size=80))
 def test_decoding_random_bytes_raises_only_decode_errors(data: bytes) -> None:

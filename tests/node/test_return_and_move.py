@@ -19,6 +19,7 @@ from tests.node.support.member import BOUND_SECONDS, Trio, trio, until
 __all__ = ["trio"]
 
 
+@pytest.mark.system
 async def test_member_that_is_catching_up_refuses_requests_instead_of_holding_them(
     trio: Trio, monkeypatch: pytest.MonkeyPatch
 ) -> None:

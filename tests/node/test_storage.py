@@ -365,6 +365,7 @@ def test_crash_while_purging_erased_user_data_keeps_log_and_vote(seed: int) -> N
     pytest.fail("it never finished")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("seed", CRASH_SEEDS)
 def test_crash_during_snapshot_install_leaves_old_log_or_snapshot(seed: int) -> None:
     """After a crash at any system call, the member has its complete old log or the snapshot, and always keeps its term and vote."""

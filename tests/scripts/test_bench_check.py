@@ -28,6 +28,7 @@ def test_check_fails_on_a_missed_or_unmeasured_target(
         return figures
 
     monkeypatch.setitem(bench.GOAL_CASES, "writes", measure)
+    monkeypatch.setattr("scripts.tools.machine_speed.REFERENCE_TURNS", 1)
     monkeypatch.setattr(bench, "ROOT", tmp_path)
     monkeypatch.setattr(sys, "argv", ["bench", "--case", "writes", *options])
     assert bench.main() == status

@@ -22,6 +22,7 @@ def listed() -> set[Path]:
     return {ROOT / name for name in filter(None, output.stdout.split("\0")) if (ROOT / name).exists()}
 
 
+@pytest.mark.system
 def test_mypy_checks_every_tracked_file(listed: set[Path], monkeypatch: pytest.MonkeyPatch) -> None:
     """The file list comes from mypy's own parsing of pyproject.toml. Entries without a path are the scripts, listed as modules."""
     monkeypatch.chdir(ROOT)

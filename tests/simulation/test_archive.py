@@ -28,7 +28,6 @@ def _world() -> World:
     )
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(
     "point", [point for point in archive_points() if point.startswith("segments.write:")]
 )
@@ -44,7 +43,6 @@ PURGE_POINTS = [
 ]
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("phase", ["before", "after", "during"])
 def test_node_survives_crash_at_every_step_of_archive_purge(phase: str) -> None:
     """All failpoints of one phase are armed at once and fire one after another."""

@@ -20,7 +20,6 @@ def alone(restored_share: float = 0.0) -> Alone:
     return world
 
 
-@pytest.mark.system
 def test_all_fixed_desk_operations_succeed_and_assigned_desks_are_never_booked() -> None:
     world = alone(RESTORED_SHARE)
     outcomes = {(act.operation.kind, act.operation.outcome.code) for act in world.product.acts}
@@ -28,13 +27,11 @@ def test_all_fixed_desk_operations_succeed_and_assigned_desks_are_never_booked()
     assert (complaints(world.state), world.parted) == ([], "")
 
 
-@pytest.mark.system
 def test_checker_detects_booking_on_fixed_desk(monkeypatch) -> None:
     monkeypatch.setattr(Occupancy, "is_blocked", Occupancy.out_of_service)
     assert "are booked" in complaints(alone().state)[0]
 
 
-@pytest.mark.system
 def test_checker_detects_fixed_desk_holder_reclaiming_booked_day(monkeypatch) -> None:
     monkeypatch.setattr(rules, "booked_days", lambda *_: [])
     assert "are booked" in complaints(alone().state)[0]

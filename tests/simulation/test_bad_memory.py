@@ -9,8 +9,6 @@ from scripts.tools.members.virtual import ViolationError
 from scripts.tools.simulator.settings import Settings
 from scripts.tools.simulator.world import World
 
-pytestmark = pytest.mark.system
-
 SETTINGS = Settings(
     faults=("stuck_bit", "install", "crash", "transfer"), fault_seconds=10.0, calm_seconds=8.0
 )

@@ -47,7 +47,6 @@ def _failing() -> Result:
     pytest.fail("13 seeds did not show the planted defect")
 
 
-@pytest.mark.system
 def test_violation_report_has_trace_rerun_command_and_diagram(tmp_path: Path) -> None:
     """The report of a violation contains the command that reproduces it and the trace, and an SVG diagram is written beside it."""
     failed = _failing()
@@ -90,7 +89,6 @@ def test_real_violation_is_shrunk_to_minimal_fault_set() -> None:
         assert run_job(failed.job.with_only(rest)).kind != failed.kind
 
 
-@pytest.mark.system
 def test_recording_a_run_does_not_change_its_trace() -> None:
     job = Job(3, 3, 0.6)
     result, lines, _ = describe(job)

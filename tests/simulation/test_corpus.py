@@ -16,7 +16,6 @@ JOBS = corpus.jobs()
 AT_NIGHT = [pytest.param(job, marks=pytest.mark.nightly) for job in corpus.nightly_jobs()]
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("job", [*JOBS, *AT_NIGHT], ids=lambda job: f"{job.seed}-{job.members}")
 def test_corpus_simulation_has_no_violation(job: Job) -> None:
     """On failure, the message includes the command that reproduces the run."""

@@ -25,7 +25,6 @@ def defers_a_change(world):
     return any(review and review.count for review in reviews)
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(
     "seed", [0, *(pytest.param(seed, marks=pytest.mark.nightly) for seed in range(1, 10))]
 )

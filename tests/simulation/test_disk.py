@@ -41,7 +41,6 @@ def test_failpoints_are_numerous_and_cover_all_disk_calls() -> None:
     assert {name.rpartition(":")[2].partition("/")[0] for name in points()} == set(PHASES)
 
 
-@pytest.mark.system
 def test_failpoint_scan_of_source_recognises_every_disk_and_file_variable() -> None:
     """The failpoint scan matches variable names, so it would miss calls on a disk or file variable with an unlisted name."""
     assert annotated_names() <= RECEIVERS

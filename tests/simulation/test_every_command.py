@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import cast, get_args
 
-import pytest
-
 from deskraft.statemachine.cluster.lost_segments.model import GiveUpSegment
 from deskraft.statemachine.protocol import Command
 from scripts.tools.simulator.workloads.housekeeping import Housekeeping
@@ -44,7 +42,6 @@ def _run(seed: int) -> Alone:
     return alone
 
 
-@pytest.mark.system
 def test_every_command_is_carried_out_in_a_workload() -> None:
     missing = set(get_args(Command))
     for seed in sorted(range(MAX_SEEDS), key=lambda seed: seed != FIRST_SEED):

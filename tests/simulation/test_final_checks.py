@@ -5,8 +5,6 @@ import pytest
 from scripts.tools.simulator.outbox import Sinks
 from scripts.tools.simulator.world import Settings, ViolationError, World
 
-pytestmark = pytest.mark.system
-
 
 def test_history_is_checked_in_a_run_that_ends_with_lost_disks(monkeypatch):
     monkeypatch.setattr("scripts.tools.simulator.witness.check_sessions", lambda _history: ["planted"])

@@ -81,7 +81,6 @@ PLANTED: dict[str, Plant] = {
 KNOWN_SEEDS = {"an acknowledged booking is lost": 3}  # Where a search begins, if not with seed 0.
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("name", PLANTED)
 def test_history_checker_alone_detects_planted_defect(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """At least one of the seeds must expose the defect, and the linearizability check must report it."""

@@ -56,7 +56,6 @@ def _write(image: dict[str, bytes], folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(
     ("seed", "archives"),
     [(4, True), *(pytest.param(seed, False, marks=pytest.mark.nightly) for seed in (1, 2, 3))],

@@ -15,7 +15,6 @@ from scripts.tools.planted_defects.outbox import hurried
 from scripts.tools.simulator.world import World
 
 
-@pytest.mark.system
 def test_every_event_is_delivered_despite_crashes() -> None:
     result = once = 0
     for seed in range(3):
@@ -27,7 +26,6 @@ def test_every_event_is_delivered_despite_crashes() -> None:
     assert result > once, "some were told again, which is what the ids are for"
 
 
-@pytest.mark.system
 def test_checker_detects_mail_abandoned_although_account_is_within_retry_quota(monkeypatch) -> None:
     monkeypatch.setattr(RetryShare, "excess", lambda _self, held, _cursor: [held[min(held)]])
     small = {"deskraft.statemachine.limits.MAX_HELD_EVENTS": 1}

@@ -13,7 +13,6 @@ SETTINGS = Settings(
 )
 
 
-@pytest.mark.system
 def test_sso_invariants_hold_under_faults() -> None:
     world = World(0, SETTINGS)
     world.run()

@@ -18,7 +18,6 @@ def test_restores_keep_invariants_and_survive_snapshots(feature: str) -> None:
     assert {"ok"} < codes, "some restores succeed, and some are refused"
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(
     ("module", "function", "result", "feature", "complaint"),
     [

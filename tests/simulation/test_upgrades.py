@@ -13,7 +13,6 @@ from scripts.tools.simulator.world import Settings, World
 FRESH = 20  # The number of new seeds per nightly run.
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(
     "number",
     [0, *(pytest.param(number, marks=pytest.mark.nightly) for number in range(1, FRESH + 2))],

@@ -11,7 +11,6 @@ from scripts.tools.small_limits import CHUNKS, limited
 MONTH_IN_A_RUN = 120_000.0
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("hurry", [1.0, MONTH_IN_A_RUN], ids=["as it is", "a month"])
 @pytest.mark.parametrize("size", range(4))
 def test_snapshot_restores_every_table(size: int, hurry: float) -> None:

@@ -14,7 +14,6 @@ from scripts.tools.simulator.world import Settings, World
 ROOT = Path(__file__).resolve().parents[2]
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(("seed", "members"), [(4, 3), (51, 5)])
 def test_fixed_seeds_have_no_violation(seed: int, members: int) -> None:
     """Run one simulation per cluster size. Mutation testing uses these runs too; the corpus has many more."""
@@ -44,7 +43,6 @@ print(*(f"{moment!r} {text}" for moment, text in world.trace.lines), sep="\\n")
 """
 
 
-@pytest.mark.system
 def test_same_seed_gives_identical_run() -> None:
     """Processes with different `PYTHONHASHSEED` print identical output. The trace hash covers every message and trace line."""
     runs = [

@@ -76,6 +76,7 @@ def test_undecodable_batch_gives_one_malformed_outcome(payload: bytes) -> None:
     assert world.state.digest != before[0]
 
 
+@pytest.mark.system
 @settings(max_examples=300, deadline=None)
 @given(st.binary(max_size=200), st.integers(0, 200), st.integers(0, 7))
 @example(b"", 0, 0)

@@ -1,5 +1,6 @@
 """Tests of fixed desk rules that the API tests do not cover: limits, retention, new time zone data and date arithmetic."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -17,6 +18,7 @@ from scripts.tools.model.builders import NOW_CELL, TODAY
 from tests.statemachine.support.assignments import DATE, DESK, UTC, Office
 
 
+@pytest.mark.system
 @given(st.lists(st.tuples(st.booleans(), st.integers(0, 20), st.integers(0, 5))))
 def test_ranges_of_dates_behave_like_sets(steps):
     ranges, dates = (), set()

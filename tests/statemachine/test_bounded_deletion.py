@@ -50,6 +50,7 @@ def finish(office):
     return count
 
 
+@pytest.mark.system
 def test_sessions_of_removed_provider_are_invalid_before_deletion():
     office = crowded(1_300)
     state, last = office.state, office.people[-1]

@@ -55,6 +55,7 @@ class HourlyMarket(Market):
         return super().act(step)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("kind", [Market, HourlyMarket])
 @pytest.mark.parametrize(
     "seed", [*range(3), *(pytest.param(n, marks=pytest.mark.nightly) for n in range(3, 60))]

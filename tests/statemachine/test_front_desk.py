@@ -498,6 +498,7 @@ _acts = st.one_of(
 )
 
 
+@pytest.mark.system
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_acts, max_size=20))
 def test_only_staff_and_admins_can_act_for_others(acts: list[tuple[str, str, object, str]]) -> None:

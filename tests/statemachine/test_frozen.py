@@ -219,6 +219,7 @@ def test_day_index_with_many_bookings_survives_restore() -> None:
     assert state.user_bookings_on_day("ann", TODAY) == ()
 
 
+@pytest.mark.system
 @given(st.lists(st.sampled_from(["add", "add", "add", "take", "look"]), max_size=60))
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
 def test_pages_behave_like_queue_with_immutable_views(small: None, steps: list[str]) -> None:

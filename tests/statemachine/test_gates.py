@@ -95,6 +95,7 @@ def test_nonstandard_version_comparison_is_reported(source: str) -> None:
     assert violations(source)
 
 
+@pytest.mark.system
 def test_every_feature_gate_is_used() -> None:
     used = {
         gate_name(node)

@@ -117,6 +117,7 @@ def test_user_has_one_calendar_feed_per_calendar_and_each_feed_has_one_owner(
         assert of_users == {f"feed-{held}" for held in model}
 
 
+@pytest.mark.system
 @QUICK
 @given(
     taken=st.sets(st.integers(0, WEEKS - 1)),

@@ -61,6 +61,7 @@ def guests(number: int, prefix: str = "guest") -> tuple[Invitee, ...]:
     return tuple(Invitee("", "Guest", f"{prefix}{at}@example.org") for at in range(number))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("cancel", [False, True], ids=["live", "cancelled"])
 def test_organiser_can_use_only_half_of_invitees_meeting_limit(cancel: bool) -> None:
     office = Office()
@@ -72,6 +73,7 @@ def test_organiser_can_use_only_half_of_invitees_meeting_limit(cancel: bool) -> 
     assert differences(office.state) == []
 
 
+@pytest.mark.system
 def test_organiser_can_use_only_share_of_global_attendee_limit() -> None:
     office = Office()
     codes = [office.series("eve", 20, guests(100), cancel=True).code for _ in range(12)]

@@ -121,6 +121,7 @@ def test_snapshot_with_flipped_bit_is_rejected(written: bytes) -> None:
             restore([bytes(damaged)])
 
 
+@pytest.mark.system
 @settings(max_examples=200, deadline=None)
 @given(st.data())
 def test_snapshot_with_any_changed_byte_is_rejected(written: bytes, data: st.DataObject) -> None:

@@ -94,6 +94,7 @@ def stay_on_the_shorter_months_day(tables, context, plan, right=plans.renewed):
     return right(tables, context, replace(plan, day_of_month=28))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("feature", [DeskHours, MonthlyPlans])
 def test_scripted_sequence_passes_without_an_injected_bug(feature):
     play(feature)

@@ -118,6 +118,7 @@ def _as_administrator(state, purpose):
     return purpose._replace(actor_id=state.user_by_login_key("admin").id)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("steps", FAULTS, ids=lambda steps: steps.__name__)
 def test_known_bug_violates_invariant_only_under_rules_version_2(steps, monkeypatch):
     with scripted() as office:

@@ -112,6 +112,7 @@ def test_saving_unchanged_reminder_time_reschedules_only_before_rules_version_4(
     assert list(world.state.notifications.reminders) == order
 
 
+@pytest.mark.system
 def test_new_reminder_lead_time_reschedules_all_bookings_before_rules_version_4() -> None:
     """Older releases lack `MAX_RESCHEDULED_AT_ONCE`, so it cannot be lowered when they replay this log. The test exceeds its real value."""
     seats, count = tuple(f"A{number}" for number in range(100)), MAX_RESCHEDULED_AT_ONCE + 1
