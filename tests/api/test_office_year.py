@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 from msgspec.structs import replace
 
@@ -15,12 +17,14 @@ from scripts.tools.seeds import seed_of_run
 from tests.api.office_year import Office
 
 WEEKS = 52
+nightly = partial(pytest.param, marks=pytest.mark.nightly)
 with_and_without_ids = pytest.mark.parametrize("has_ids", [True, False])
 
 
 @pytest.mark.system
-@with_and_without_ids
-@pytest.mark.parametrize("answers_every", [1, 5])
+@pytest.mark.parametrize(
+    ("has_ids", "answers_every"), [(True, 1), (False, 5), nightly(True, 5), nightly(False, 1)]
+)
 async def test_year_of_weekly_lists_keeps_everybody_in_their_own_account(node, has_ids, answers_every):
     office = Office(node, seed=1, has_ids=has_ids, answers_every=answers_every)
     await office.run(WEEKS, days_between=7)
@@ -79,12 +83,12 @@ def block_suspends_nothing(patch):
     ("plant", "seed", "complaint"),
     [
         (replaced_address_stays_trusted, 1, "a link let"),
-        (address_is_never_taken, 1, "is out of date"),
+        nightly(address_is_never_taken, 1, "is out of date"),
         (other_employee_id_is_no_contradiction, 1, "share an account"),
-        (similar_heading_says_who_has_left, 1, "is blocked|has no account"),
-        (cut_file_is_imported, 1, "a cut file was imported"),
-        (id_reopens_account_under_another_name, 1, "share an account"),
-        (block_suspends_nothing, 1, "lost the front desk|wrong role"),
+        nightly(similar_heading_says_who_has_left, 1, "is blocked|has no account"),
+        nightly(cut_file_is_imported, 1, "a cut file was imported"),
+        nightly(id_reopens_account_under_another_name, 1, "share an account"),
+        nightly(block_suspends_nothing, 1, "lost the front desk|wrong role"),
     ],
 )
 async def test_model_notices_planted_bug(node, monkeypatch, plant, seed, complaint):
@@ -147,13 +151,13 @@ def no_advice_is_sent(patch):
     ("plant", "complaint"),
     [
         (changed_name_is_no_question, "share an account|second account|no answer releases"),
-        (marriage_is_no_question, "second account|waits and is blocked"),
+        nightly(marriage_is_no_question, "second account|waits and is blocked"),
         (no_address_is_in_doubt, "a link let"),
-        (old_sheet_ends_doubts, "a link let"),
-        (blocked_account_is_not_in_doubt, "a link let"),
-        (no_row_is_held, "one row stopped the list"),
-        (nobody_is_missing_while_a_row_waits, "has left and is not blocked"),
-        (no_advice_is_sent, "locked out in silence"),
+        nightly(old_sheet_ends_doubts, "a link let"),
+        nightly(blocked_account_is_not_in_doubt, "a link let"),
+        nightly(no_row_is_held, "one row stopped the list"),
+        nightly(nobody_is_missing_while_a_row_waits, "has left and is not blocked"),
+        nightly(no_advice_is_sent, "locked out in silence"),
     ],
 )
 async def test_model_without_ids_and_with_open_questions_notices_planted_bug(

@@ -10,6 +10,8 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+import pytest
+
 from tests.api.conftest import Node
 from tests.api.support.admin_spaces import good
 from tests.api.support.front_desk import id_of
@@ -20,6 +22,8 @@ from tests.api.support.who_is_in import show_to
 SCRIPT = Path(__file__).with_name("layout.js").read_text(encoding="utf-8").rstrip(";\n")
 WINDOWS = ((360, 740), (390, 780), (1366, 768))
 LANGUAGES = ("ru", "en")
+TIGHTEST = ("ru", *min(WINDOWS))  # This case has the longest words on the narrowest phone.
+LAPTOP = ("en", *max(WINDOWS))
 # The logins, whose password is `PASSWORD` of tests/api/conftest.py.
 # The visitor has none, the customer has one booking, and the employee has a team and a habit.
 VISITOR = ""
@@ -176,3 +180,12 @@ def _screens(date: str, free_date: str, booking_id: str) -> dict[str, list[Scree
     listed = {screen.route.partition("?")[0] for own in screens.values() for screen in own}
     screens[ADMINISTRATOR] += [Screen(path) for path in sorted(view_paths() - listed)]
     return screens
+
+
+def cases(*in_every_run: tuple[str, int, int]) -> list[object]:
+    """Return each language with each window's width and height. Only the nightly run has the cases that are not named."""
+    combinations = [(language, *size) for language in LANGUAGES for size in WINDOWS]
+    return [
+        pytest.param(*case, marks=() if case in in_every_run else pytest.mark.nightly)
+        for case in combinations
+    ]

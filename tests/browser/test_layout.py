@@ -18,8 +18,7 @@ COVER = "<p style='position: fixed; inset: 0; margin: 0'>Cover</p>"
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("language", layout.LANGUAGES)
-@pytest.mark.parametrize(("width", "height"), layout.WINDOWS)
+@pytest.mark.parametrize(("language", "width", "height"), layout.cases(layout.TIGHTEST, layout.LAPTOP))
 async def test_every_screen_fits(
     node: Node, open_page: OpenPage, tmp_path: Path, language: str, width: int, height: int
 ) -> None:

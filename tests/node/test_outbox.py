@@ -29,6 +29,7 @@ from deskraft.statemachine.delivery.sinks.model import ReplayLetters, SetSink, S
 from deskraft.statemachine.limits import MAX_HELD_EVENTS
 from scripts.tools.members.outbox_world import HANGS, Desk, book, misordered, wanted, with_hooks
 from scripts.tools.model.builders import FREE_CELL, HOUR, World
+from tests.search_length import examples
 
 
 def test_events_are_delivered_once_and_cursor_advances() -> None:
@@ -317,7 +318,7 @@ def test_cursor_advances_past_filtered_out_events_only_in_batches() -> None:
 
 
 @pytest.mark.system
-@settings(deadline=None, max_examples=60)
+@settings(deadline=None, max_examples=examples(nightly=60))
 @given(data=st.data())
 def test_delivery_is_at_least_once_and_ordered_across_leader_changes(data: st.DataObject) -> None:
     """Every destination eventually receives every event, and the events of each booking arrive in log order, ignoring duplicates.

@@ -20,13 +20,6 @@ pytestmark = [pytest.mark.asyncio(loop_scope="session"), pytest.mark.timeout(900
 
 # A screen that does not open counts as a fault, so that it gets its screenshot too.
 FAULTS_OF = f"(screen) => ({layout.SCRIPT})(screen).catch((error) => [String(error)])"
-# The longest words on the narrowest phone, and a laptop. The nightly run has the other combinations.
-IN_EVERY_RUN = {("ru", min(layout.WINDOWS)), ("en", max(layout.WINDOWS))}
-CASES = [
-    pytest.param(language, *size, marks=() if (language, size) in IN_EVERY_RUN else pytest.mark.nightly)
-    for language in layout.LANGUAGES
-    for size in layout.WINDOWS
-]
 
 
 @pytest.fixture
@@ -38,7 +31,7 @@ def replica(node_port: int) -> FakeReplica:
     return fake
 
 
-@pytest.mark.parametrize(("language", "width", "height"), CASES)
+@pytest.mark.parametrize(("language", "width", "height"), layout.cases(layout.TIGHTEST))
 async def test_every_screen_fits(
     window: Window, node: Node, tmp_path: Path, language: str, width: int, height: int
 ) -> None:

@@ -8,7 +8,7 @@ from scripts.tools.nightly import mutants, mutations, run
 
 
 def test_paths_listed_by_nightly_run_exist() -> None:
-    named = [*run.COMPUTING, run.SABOTAGE, *mutants.TESTS, *mutations.ROOMS]
+    named = [*run.COMPUTING, run.SABOTAGE, run.MAY_FAIL, *mutants.TESTS, *mutations.ROOMS]
     assert [path for path in named if not (run.ROOT / path).exists()] == []
 
 
@@ -41,11 +41,11 @@ def test_verdict_names_failed_and_skipped_tests(tmp_path, monkeypatch, capsys) -
 
 
 def test_summary_of_a_part_has_each_of_its_pytest_runs(tmp_path, monkeypatch) -> None:
-    last_lines = iter(["1 failed", "2 passed"])
+    last_lines = iter(["1 failed", "2 passed", "3 passed"])
     monkeypatch.setattr(run, "_run", lambda part, *_, **__: setattr(part, "summary", next(last_lines)))
     part = run.Part("variants", 1)
     run._variants(part, run.Time(1, 1, tmp_path))
-    assert part.summary == "1 failed; 2 passed"
+    assert part.summary == "1 failed; 2 passed; 3 passed"
 
 
 def test_interrupted_part_is_not_judged(tmp_path, monkeypatch, capsys) -> None:

@@ -10,6 +10,7 @@ from deskraft.statemachine import limits
 from deskraft.statemachine.booking.bookings.model import Alternative
 from deskraft.statemachine.record import CELLS_PER_DAY
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, OPEN_CELL, SEATS, TODAY, World, new_space
+from tests.search_length import examples
 
 
 def test_suggestions_for_taken_seat_list_nearest_times_then_neighbouring_seats() -> None:
@@ -67,7 +68,7 @@ GRIDS = (
 # LibreBooking had this bug: its search for a free time offered booked times.
 # https://github.com/LibreBooking/librebooking/issues/75
 @pytest.mark.system
-@settings(max_examples=120, deadline=None)
+@settings(max_examples=examples(nightly=120), deadline=None)
 @given(st.data())
 def test_free_seat_suggestions_match_brute_force_search(data: st.DataObject) -> None:
     world = World()

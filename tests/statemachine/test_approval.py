@@ -39,6 +39,7 @@ from deskraft.statemachine.spaces.spaces.model import (
 )
 from deskraft.statemachine.versions import needed
 from scripts.tools.model.builders import FREE_CELL, HOUR, NOW_CELL, NOW_MS, World
+from tests.search_length import examples
 from tests.statemachine.support.approval import (
     KEPT_MINUTES,
     MINUTE_MS,
@@ -355,7 +356,7 @@ def _command(world: World, number: int, kind: str, booking_id: str, place: Any, 
 
 
 @pytest.mark.system
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_acts(), min_size=3, max_size=25))
 def test_random_commands_never_bypass_approval_or_drop_request(acts: list[tuple[str, Any]]) -> None:
     """Only staff can confirm another user's request, and a request holds its seat until it is cancelled, declined or expired."""

@@ -15,6 +15,7 @@ from deskraft.statemachine.snapshot.codec import table_checksums
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, SEATS, World
 from scripts.tools.model.checker import complaints
+from tests.search_length import examples
 
 
 def basket(world: World, *places: tuple[str, int], user: str = "ann", first: int = 0) -> Outcome:
@@ -225,7 +226,7 @@ _act = st.one_of(
 
 
 @pytest.mark.system
-@settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=150), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(st.tuples(_act, st.integers(0, 9), st.booleans()), max_size=25))
 def test_random_multi_bookings_moves_and_cancellations_never_double_book_a_seat(
     acts: list[tuple[tuple[str, list[tuple[str, int]], int], int, bool]],

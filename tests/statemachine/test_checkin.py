@@ -12,6 +12,7 @@ from deskraft.statemachine.booking.moves.model import MoveBooking
 from deskraft.statemachine.booking.waitlist.model import JoinWaitlist, WaiterPromoted
 from deskraft.statemachine.limits import MAX_GRACE_MINUTES
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
+from tests.search_length import examples
 from tests.statemachine.support.checkin import check_in, grace, rested
 
 BEGINS_MS = FREE_CELL * 300_000
@@ -145,7 +146,7 @@ _acts = st.tuples(
 
 
 @pytest.mark.system
-@settings(max_examples=80, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=80), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_acts, max_size=30))
 def test_exactly_the_no_show_bookings_are_released(
     acts: list[tuple[str, str, int, int, int]],

@@ -19,6 +19,7 @@ from deskraft.statemachine.snapshot.frames import SnapshotError
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import World
 from scripts.tools.model.logs import Batch, encoded, logs
+from tests.search_length import examples
 from tests.statemachine.support.snapshot import bodies, framed, rows_of
 
 
@@ -111,7 +112,7 @@ def test_restored_event_feed_reuses_table_record_objects_instead_of_copies() -> 
 
 
 @pytest.mark.system
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=examples(nightly=60), deadline=None)
 @given(logs(max_batches=6), st.integers(1, 12))
 def test_feed_is_same_after_replay_and_after_restore(batches: list[Batch], cut: int) -> None:
     one, other = World(populated=False).state, World(populated=False).state

@@ -33,6 +33,7 @@ from deskraft.statemachine.spaces.spaces.model import ChangeConsent, Limit, Poli
 from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR, HOUR_MS, NOW_CELL, NOW_MS, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.search_length import examples
 
 
 def a_desk(*spaces: str) -> World:
@@ -499,7 +500,7 @@ _acts = st.one_of(
 
 
 @pytest.mark.system
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_acts, max_size=20))
 def test_only_staff_and_admins_can_act_for_others(acts: list[tuple[str, str, object, str]]) -> None:
     """After any sequence of role changes, administrators can act for others everywhere, and staff only in their own spaces."""

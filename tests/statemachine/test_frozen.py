@@ -23,6 +23,7 @@ from deskraft.statemachine.store.paged_list import Pages
 from deskraft.statemachine.store.pre_images import LivingViews
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, TODAY, World, new_space
 from scripts.tools.model.logs import Batch, encoded, logs
+from tests.search_length import examples
 
 
 @pytest.fixture
@@ -64,7 +65,7 @@ def departures(batches: list[Batch], steps: list[int]) -> list[str]:
 
 STEPS = st.lists(st.integers(0, 6), min_size=1, max_size=5)
 QUICK = settings(
-    max_examples=60,
+    max_examples=examples(nightly=60),
     deadline=None,
     suppress_health_check=[
         HealthCheck.too_slow,

@@ -41,7 +41,7 @@ def test_fuzzer_corpus_contains_every_command_type(fuzzer: Fuzzer) -> None:
 
 @pytest.mark.system
 @pytest.mark.parametrize(
-    "count", [500, pytest.param(8_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
+    "count", [250, pytest.param(8_000, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
 )
 def test_no_command_raises_or_corrupts_snapshot(fuzzer: Fuzzer, count: int) -> None:
     fuzz(fuzzer, seed_of_run() * count, count)
@@ -99,7 +99,7 @@ def settle_and_count(state: Shadowed) -> None:
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("count", [100, pytest.param(1_000, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("count", [50, pytest.param(1_000, marks=pytest.mark.nightly)])
 @pytest.mark.parametrize(("after_ms", "step"), [(0, 1), (60_000, 128)])
 def test_bookings_can_be_archived_between_any_two_entries(
     fuzzer: Fuzzer, count: int, after_ms: int, step: int

@@ -29,6 +29,7 @@ from deskraft.statemachine.spaces.spaces.model import (
 )
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, NOW_MS, World
 from scripts.tools.small_limits import limited
+from tests.search_length import examples
 from tests.statemachine.support.groups import ATTIC, assert_valid, change, place, put, zoned
 from tests.statemachine.support.policies import ACTS, carry_out
 
@@ -262,7 +263,7 @@ _TOGGLE = st.tuples(st.just("member"), st.sampled_from(["ann", "bob"]))
 
 
 @pytest.mark.system
-@settings(max_examples=120, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=120), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.sampled_from([0, 960]), st.lists(ACTS | _TOGGLE, max_size=25))
 def test_non_member_cannot_book_reserved_zone_by_any_method_before_it_opens_to_all(
     release_minutes: int, acts: list[tuple[str, ...]]

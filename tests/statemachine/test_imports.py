@@ -22,6 +22,7 @@ from deskraft.statemachine.spaces.imports.model import (
 )
 from deskraft.statemachine.spaces.spaces.model import SeatDetails, SeatRevised
 from scripts.tools.model.builders import FREE_CELL, HOUR, MONTH_MS, NOW_CELL
+from tests.search_length import examples
 from tests.statemachine.support.imports import a_world, assert_valid, do, item, result
 
 
@@ -166,7 +167,7 @@ def test_import_is_malformed_in_rules_version_1() -> None:
 
 
 @pytest.mark.system
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=examples(nightly=60), deadline=None)
 @given(
     st.lists(
         st.tuples(

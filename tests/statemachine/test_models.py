@@ -31,8 +31,11 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, OPEN_CELL, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.small_limits import limited
+from tests.search_length import examples
 
-QUICK = settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+QUICK = settings(
+    max_examples=examples(nightly=60), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 WEEK = 7 * CELLS_PER_DAY
 WEEKS = 6
 PEOPLE = st.sampled_from(["ann", "bob"])

@@ -25,6 +25,7 @@ from deskraft.statemachine.versions import MIN_VERSION, VERSION
 from scripts.tools.model.builders import FREE_CELL, HOUR, World, new_space
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.search_length import examples
 from tests.statemachine.support.policies import ACTS, EVENING, MONTHS, WEEKS, WINDOWS, carry_out, want
 
 LIMIT_OF = {
@@ -275,7 +276,7 @@ _policies = st.builds(
 
 @pytest.mark.system
 @pytest.mark.parametrize("version", [MIN_VERSION, VERSION])
-@settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=150), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(_policies, st.sampled_from(["space", "group", "person"]), st.lists(ACTS, max_size=25))
 def test_no_booking_method_exceeds_limit(
     version: int, policy: Policy, whose: str, acts: list[tuple[str, str, str, int, int, int, int]]

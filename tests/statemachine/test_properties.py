@@ -15,9 +15,12 @@ from scripts.tools.model import properties
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.logs import Batch, encoded, logs
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.search_length import examples
 
 QUICK = settings(
-    max_examples=100, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
+    max_examples=examples(nightly=100),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 
 CHECKS = [
@@ -44,7 +47,7 @@ def test_random_log_passes_all_property_checks(batches: list[Batch]) -> None:
 
 
 @pytest.mark.system
-@settings(QUICK, max_examples=40)
+@settings(QUICK, max_examples=examples(nightly=40))
 @given(logs(restores=True))
 def test_random_log_with_restores_matches_the_model_and_survives_snapshots(batches: list[Batch]) -> None:
     def newest() -> State:

@@ -30,10 +30,13 @@ from deskraft.statemachine.spaces.spaces.rules import rules_of, token_of
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import DAY_MS, HOUR, HOUR_MS, NOW_CELL
 from scripts.tools.model.checker import complaints
+from tests.search_length import examples
 from tests.statemachine.support.spaces import Premises
 
 QUICK = settings(
-    max_examples=80, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
+    max_examples=examples(nightly=80),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large],
 )
 SEATS = ("A1", "A2")
 FIRST = NOW_CELL + HOUR

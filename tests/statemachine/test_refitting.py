@@ -28,6 +28,7 @@ from deskraft.statemachine.spaces.spaces.rules import rules_of
 from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, OPEN_CELL, SEATS, World
 from scripts.tools.model.checker import complaints
+from tests.search_length import examples
 from tests.statemachine.support.refitting import CLOSED_TODAY, CLOSURE, USUAL, put_seat, revise
 
 
@@ -221,7 +222,7 @@ _act = st.tuples(
 
 
 @pytest.mark.system
-@settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=150), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(st.tuples(_act, st.booleans()), max_size=25))
 def test_random_space_changes_never_leave_user_waitlisted_for_free_seat(
     acts: list[tuple[tuple[str, str, str, int, int, str], bool]],

@@ -19,6 +19,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.search_length import examples
 from tests.statemachine.support.spaces import Premises
 
 STANDING = SeatField("standing", "Standing desk", "flag")
@@ -223,7 +224,7 @@ class Reading:
 
 
 @pytest.mark.system
-@settings(max_examples=100, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=100), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_steps, max_size=25), st.integers(0, 25))
 def test_random_field_changes_and_waitlisted_users_match_model(
     steps: list[tuple[Any, ...]], restored_at: int

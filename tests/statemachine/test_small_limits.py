@@ -14,6 +14,7 @@ from scripts.tools.model.builders import World
 from scripts.tools.model.logs import Batch, encoded, logs
 from scripts.tools.model.snapshot_roundtrip import differences
 from scripts.tools.small_limits import CHUNKS, SIZES, limited
+from tests.search_length import examples
 
 LIMITS = [
     *(
@@ -48,7 +49,7 @@ def test_state_stays_consistent_with_tiny_limit(names: list[str]) -> None:
 
 
 @pytest.mark.system
-@settings(FEW, max_examples=60)
+@settings(FEW, max_examples=examples(nightly=60))
 @given(logs(), st.dictionaries(st.sampled_from(LIMITS), st.sampled_from(SIZES), min_size=2, max_size=12))
 def test_state_stays_consistent_with_several_tiny_limits(batches: list[Batch], sizes: dict[str, int]) -> None:
     _check(sizes, batches)

@@ -38,6 +38,7 @@ from deskraft.statemachine.state import restore
 from scripts.tools.model.builders import FREE_CELL, HOUR, HOUR_MS, World
 from scripts.tools.model.checker import complaints
 from scripts.tools.model.snapshot_roundtrip import differences
+from tests.search_length import examples
 from tests.statemachine.support.waitlist import join, status, waiting
 
 
@@ -418,7 +419,7 @@ _act = st.tuples(
 # Easy!Appointments had this bug: its choice among equivalent providers picked one that was not free.
 # https://github.com/alextselegidis/easyappointments/issues/982
 @pytest.mark.system
-@settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=150), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(st.tuples(_act, st.booleans()), max_size=30))
 def test_random_commands_keep_waitlist_invariants(
     acts: list[tuple[tuple[str, str, str, int, int, int], bool]],
@@ -467,7 +468,7 @@ def _in_order(world: World, line: list[WaitlistEntry], start: int, end: int, sea
 
 
 @pytest.mark.system
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=examples(nightly=60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(
     most=st.integers(1, 3),
     has=st.fixed_dictionaries({user: st.sets(st.integers(0, 3)) for user in ("ann", "bob")}),

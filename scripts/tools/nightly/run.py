@@ -41,8 +41,10 @@ SEEDS = 100_000  # More seeds than one run can simulate, so the time limit ends 
 MAX_FINDINGS = 50  # The number of findings reported per part. The part's log contains all of them.
 ON_ALL_CORES = ("-n", "auto", "--dist", "worksteal")
 # Tests on real processes often wait, so they get one more worker. A file stays with one worker, whose fixtures its tests share.
-BY_FILE = ("-n", str((os.cpu_count() or 1) + 1), "--dist", "loadfile")
+BY_TEST = ("-n", str((os.cpu_count() or 1) + 1))
+BY_FILE = (*BY_TEST, "--dist", "loadfile")
 SABOTAGE = "tests/chaos/test_sabotage.py"
+MAY_FAIL = "tests/chaos/test_may_fail.py"  # One worker would need half an hour for this file.
 # Ordered so that the longest tests start first.
 COMPUTING = ("tests/api", "tests/simulation", "tests/statemachine", "tests/node")
 # A test file that matches this pattern uses the nightly seed.
@@ -52,7 +54,7 @@ parts (--only) that run to their end, however long it takes:
   planted     every planted defect must still be found, in the simulator and on real processes
   variants    the tests that ./scripts/test leaves out: more languages, devices and requests, and seeds that once showed a defect
   documents   the commands of every page, and clients generated from the OpenAPI document
-  tests       the randomised tests, with fresh seeds
+  tests       the randomised tests, with fresh seeds and at their full length
 
 parts that share the remaining time, half a minute each at least:
   chaos       faults on real processes, as ./scripts/chaos
@@ -63,7 +65,7 @@ reports that run only when --only names them:
   page        the page's loading time: Lighthouse, and a slow network
   mutants     mutation testing, for a share of the time; lists the mutants that no fast test catches
 
-what to do with a finding:
+what to do with a finding (a fault of the product blocks the release):
   a simulator seed        ./scripts/nightly --keep SEED adds it to the corpus that ./scripts/test runs
   a Hypothesis example    copy it from the log into the test, as @example(...)
   chaos or api            fix it and write a test: runs on real processes do not repeat exactly
@@ -203,7 +205,8 @@ def _planted(part: Part, given: Time) -> None:
 
 def _variants(part: Part, given: Time) -> None:
     _pytest(part, given, *ON_ALL_CORES, "-m", "nightly", *COMPUTING)
-    elsewhere = [*COMPUTING, "tests/controls", "tests/docs", SABOTAGE]
+    _pytest(part, given, *BY_TEST, "-m", "nightly", MAY_FAIL)
+    elsewhere = [*COMPUTING, "tests/controls", "tests/docs", SABOTAGE, MAY_FAIL]
     _pytest(part, given, *BY_FILE, "-m", "nightly", *(f"--ignore={path}" for path in elsewhere))
 
 
