@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -12,7 +13,7 @@ from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
-from environment import ROOT
+from environment import ROOT, node_command
 
 STOP_SECONDS = 10.0
 
@@ -49,7 +50,7 @@ class Job:
     @property
     def passed(self) -> int:
         """Count the passed tests. A static check counts as one test."""
-        return self._outcomes["passed"] if self._results.exists() else int(self.status == 0)
+        return self._outcomes["passed"] if self.collected or self._results.exists() else int(self.status == 0)
 
     @property
     def failed(self) -> int:
@@ -112,6 +113,25 @@ class Job:
                 self.slow_tests[result["test"]] = result["seconds"]
 
 
+class NodeTests(Job):
+    """A run of Node.js's test runner on the files that match `pattern`. It fails if it finds no test."""
+
+    def __init__(self, name: str, pattern: str, folder: Path) -> None:
+        super().__init__(name, node_command("--test", "--test-reporter=tap", pattern), folder)
+
+    def _read_results(self) -> None:
+        if self.status is None:
+            return
+        summary = re.findall(r"^# (\w+) (\d+)$", self.output(), re.MULTILINE)
+        counts = Counter({name: int(count) for name, count in summary})
+        self.collected = counts["tests"]
+        self._outcomes["passed"] = counts["pass"]
+        self._outcomes["failed"] = counts["fail"] + counts["cancelled"]
+        self._outcomes["skipped"] = counts["skipped"] + counts["todo"]
+        if not self.collected:
+            self.status = 1
+
+
 class Lane:
     """Jobs that run one after another."""
 
@@ -124,7 +144,7 @@ class Lane:
 
 
 def progress_line(jobs: Sequence[Job], seconds: float) -> str:
-    """Return a line such as `1:05  mypy · fast tests 2210/7400 · 1 failed`."""
+    """Return a line such as `1:05  biome · API tests 2210/4000 · 1 failed`."""
     parts = [
         f"{job.name} {job.passed + job.failed + job.skipped}/{job.collected}" if job.collected else job.name
         for job in jobs

@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
+import shutil
 import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from environment import ROOT, SetupError, ensure, ensure_node_modules, ensure_program, find_chromium
+from environment import (
+    ROOT,
+    SetupError,
+    apt_install,
+    ensure,
+    ensure_node_modules,
+    ensure_program,
+    find_chromium,
+)
 
 
 class Program(NamedTuple):
@@ -78,13 +87,17 @@ def install(programs: Sequence[Program]) -> None:
     """Install the system packages in parallel with the Python and Node.js packages. Raise `SetupError` on failure."""
     if find_chromium():
         programs = [program for program in programs if program != CHROMIUM]
+    missing = [program.package or program.name for program in programs if not shutil.which(program.name)]
     apt = ThreadPoolExecutor(1)
     try:
+        # One call of apt-get is quickest, but installs nothing if one package fails. So each program is then tried alone.
+        together = apt.submit(apt_install, missing, "the tests")
         installed = apt.map(
             lambda program: ensure_program(program.name, program.purpose, program.package), programs
         )
         ensure(frozenset({"test"}))
         ensure_node_modules()
+        together.result()
         list(installed)
     finally:
         apt.shutdown(cancel_futures=True)

@@ -74,3 +74,19 @@ def test_second_tier_runs_the_marked_tests_and_shows_their_failures(verdict_of):
 def test_check_that_exits_with_an_error_counts_as_a_failure(jobs, tmp_path):
     checks = [finished(jobs.Job(name, [name], tmp_path)) for name in ("true", "false")]
     assert jobs.verdict(checks, []).splitlines()[-1] == "1 passed, 1 failed"
+
+
+@pytest.mark.parametrize(
+    ("pattern", "totals"),
+    [("*.test.mjs", "2 passed, 1 failed, 1 skipped"), ("*.missing.mjs", "0 passed, 1 failed")],
+)
+def test_javascript_tests_are_counted_and_must_exist(jobs, tmp_path, pattern, totals):
+    (tmp_path / "suite.test.mjs").write_text("""
+        import { test } from "node:test";
+        test("first", () => {});
+        test("second", () => {});
+        test("broken", () => { throw new Error("planted"); });
+        test.skip("skipped", () => {});
+    """)
+    job = finished(jobs.NodeTests("scripts", str(tmp_path / pattern), tmp_path))
+    assert jobs.verdict([job], []).splitlines()[-1] == totals
