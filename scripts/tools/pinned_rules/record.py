@@ -7,6 +7,8 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 from scripts.tools.pinned_rules import collect, replay
@@ -19,6 +21,7 @@ from scripts.tools.release import fixtures
 SOURCES = ("tests/statemachine", "tests/api")  # These include the random models of the rules and of the API.
 MAX_DIFFERING_LOGS = 20  # kept as evidence when the tree has drifted from the release
 PROGRESS_EVERY = 500  # logs
+LOGS_PER_PROCESS = 250
 
 
 def collect_logs(folder: Path) -> None:
@@ -62,8 +65,16 @@ def _traced_candidates(release: Path, collected: Path) -> Iterator[Recording]:
         logs = [*(recording.log for recording in replay.load(path)), *logs]
     logs.sort(key=lambda log: not log.is_directed)  # These are short, and make some long logs needless.
     print(f"{release.name}: replaying {len(logs)} logs with the released wheel", flush=True)
-    for log, trace in zip(logs, replay.traces_of_release(fixtures.wheel_of(release), logs), strict=True):
+    for log, trace in zip(logs, _traces(fixtures.wheel_of(release), logs), strict=True):
         if len(trace) == len(log.entries):
             yield Recording(log, trace)
         else:
             print(f"{log.source}: entry {log.entries[len(trace)][0]} makes {release.name} raise; skipped")
+
+
+def _traces(wheel: Path, logs: list[Log]) -> Iterator[list[bytes]]:
+    """Yield the wheel's trace of each log. The wheel replays the later logs on another core while the caller examines the earlier ones."""
+    batches = [logs[first : first + LOGS_PER_PROCESS] for first in range(0, len(logs), LOGS_PER_PROCESS)]
+    with ThreadPoolExecutor(1) as pool:
+        for traces in pool.map(partial(replay.traces_of_release, wheel), batches):
+            yield from traces
