@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import pytest
 
-from deskraft.node.transport.link_watch import SETTLED_SECONDS, SILENCE_SECONDS
+from deskraft.node.transport.link_watch import CHECK_SECONDS, SETTLED_SECONDS, SILENCE_SECONDS
 from scripts.tools.members.mesh import End, Net, Proxy, until
 
 pytestmark = pytest.mark.system
@@ -78,9 +78,14 @@ async def test_slow_link_may_take_long_for_one_frame_even_if_the_other_link_is_r
 
 
 async def test_stalled_event_loop_closes_no_link(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first checks after the stall find no new data, because the heartbeats resume only later."""
+    pair.sender.up.clear()
+    await asyncio.sleep(2 * CHECK_SECONDS)
     monotonic = time.monotonic
     with monkeypatch.context() as stall:
         stall.setattr(time, "monotonic", lambda: monotonic() + 10 * SILENCE_SECONDS)
+        await asyncio.sleep(2 * CHECK_SECONDS)
+        pair.sender.up.add("n2")
         await asyncio.sleep(PROMISED_SECONDS)
     assert pair.sender.downs == pair.receiver.downs == 0
 
