@@ -3,11 +3,12 @@
 // zone conversion is needed only for UTC timestamps (events) and for times outside the displayed day.
 
 import { clusterNow } from "./clock.js";
-import { WEEKDAYS } from "./facts.js";
 import { language, locale, translate } from "./i18n.js";
+import { clock, DAY_MS, dateOf, offsetOf } from "./iso_dates.js";
 import { Listeners } from "./listeners.js";
 
-export const DAY_MS = 24 * 3600 * 1000;
+export * from "./iso_dates.js";
+
 const CITIES = {
   "Europe/Moscow": "Москва",
   "Europe/Kaliningrad": "Калининград",
@@ -45,9 +46,6 @@ function formatOf(name, fields) {
 /** Format a date in the user's locale. `fields` are `Intl.DateTimeFormat` options. */
 export const inWords = (date, fields) =>
   formatOf(locale(), { ...fields, timeZone: "UTC" }).format(new Date(`${dateOf(date)}T00:00Z`));
-
-/** Return the local time of an API timestamp for requests and comparisons: "14:00". Show times with `timeName`. */
-export const clock = (instant) => instant.slice(11, 16);
 
 const TIME_FORMAT = "time-format"; // The localStorage key of the account's choice, which the first screen needs at once.
 const formatListeners = new Listeners();
@@ -92,14 +90,6 @@ export const endName = (instant) => timeName(clock(instant) === "00:00" ? "24:00
 
 /** Shorten a formatted time for a column heading: "2:00 PM" becomes "2 PM". */
 export const shortTime = (name) => name.replace(/:00(?= [AP]M)/, "");
-
-/** Return the local date of an API timestamp: "2026-12-01". */
-export const dateOf = (instant) => instant.slice(0, 10);
-
-export const isDate = (text) => /^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text));
-
-/** Return the UTC offset of an API timestamp: "+03:00". */
-export const offsetOf = (instant) => (instant.endsWith("Z") ? "+00:00" : instant.slice(-6));
 
 /**
  * Format a UTC offset for display: "UTC+3", "UTC+5:30".
@@ -181,9 +171,6 @@ export const later = (instant, minutes, zone) => localText(Date.parse(instant) +
 /** Return today's date in a time zone: "2026-12-01". */
 export const today = (zone) => dateOf(localText(clusterNow(), zone));
 
-/** Add `days` to an ISO date and return the new ISO date. */
-export const daysAfter = (date, days) => dateOf(new Date(Date.parse(date) + days * DAY_MS).toISOString());
-
 /** Format an API timestamp as a date and time, without time zone conversion. */
 export const momentName = (instant) => `${dayName(instant)}, ${timeName(instant)}`;
 
@@ -191,14 +178,6 @@ let ownZone = "";
 /** Return the browser's time zone. */
 export const zoneHere = () => (ownZone ||= Intl.DateTimeFormat().resolvedOptions().timeZone);
 const here = (instant) => localText(Date.parse(instant), zoneHere());
-
-/** Return whether two things with `starts_at` and `ends_at` overlap, or are less than `gapMs` apart. */
-export const overlaps = (one, other, gapMs = 0) =>
-  Date.parse(one.starts_at) < Date.parse(other.ends_at) + gapMs &&
-  Date.parse(other.starts_at) < Date.parse(one.ends_at) + gapMs;
-
-/** Return the weekday of an ISO date or an API timestamp, as one of `WEEKDAYS`. */
-export const weekdayId = (date) => WEEKDAYS[(new Date(dateOf(date)).getUTCDay() + 6) % 7];
 
 /** @type {string[]} */
 let zonesInUse = [];

@@ -3,9 +3,8 @@
 // A space or a day may not have these hours or this desk. A screen then shows the nearest that it has, and says so, but
 // the choice stays as it is. The address holds the choice beside the space, so it survives a reload and a log-in.
 
-import { translate } from "../../lib/i18n.js";
-import { clock, dateOf, isDate, timeName } from "../../lib/time.js";
-import { lengthOf } from "./time_choice.js";
+import { clock, dateOf, isDate } from "../../lib/iso_dates.js";
+import { lengthOf } from "./day.js";
 
 const DAY_MINUTES = 24 * 60;
 const TIME = /^(([01]\d|2[0-3]):[0-5]\d|24:00)$/;
@@ -108,12 +107,11 @@ export class Choice {
     return minutesLeft > 0 ? day.hoursFrom(first, minutesLeft) : null;
   }
 
-  /** Say that these slots are not her hours, or return "" if they are. */
-  otherHoursText(day, hours) {
+  /** Return whether these slots are her hours. Any slots are, if she has chosen none. */
+  isMetBy(day, hours) {
     const isSameStart = clock(day.slots[hours.first].starts_at) === this.start;
     const isSameLength = lengthOf(hours) * day.space.slot_minutes === this.minutes;
     const isMet = this.isPart ? this.hoursOn(day) : isSameStart && isSameLength;
-    if (!this.start || isMet) return "";
-    return translate("book.other-hours", { hours: `${timeName(this.start)}–${timeName(this.end)}` });
+    return !this.start || Boolean(isMet);
   }
 }

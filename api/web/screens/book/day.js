@@ -1,29 +1,13 @@
-// The booking screen's model of one space on one local day, and the reading of its slots. It does not touch the DOM.
+// The booking screen's model of one space on one local day. It does not touch the DOM.
 //
 // The grid, the floor plan, the action bar and live events all share these cells. Methods that update cells return the
 // changed ones, so that only those are redrawn. Instants are compared as milliseconds. Displayed times are taken from
 // the response's timestamps, which are in the space's time zone.
 
-import { apiRequest } from "../../lib/api.js";
-import { clusterNow } from "../../lib/clock.js";
-import { STRIP_DAYS, weekdayOf } from "../../lib/date_picker.js";
 import { REFUSALS_BY_TIME, REFUSALS_OF_ANY_SLOT } from "../../lib/facts.js";
-import {
-  clock,
-  dateOf,
-  daysAfter,
-  isDate,
-  localText,
-  offsetOf,
-  overlaps,
-  timeName,
-  today,
-  weekdayId,
-} from "../../lib/time.js";
+import { clock, dateOf, daysAfter, offsetOf, overlaps, weekdayId } from "../../lib/iso_dates.js";
 
 const WORST_FIRST = ["past", "mine", "closed", "taken", "reserved"];
-// In a space that stays open overnight, the day's view extends to this time of the next morning.
-const NIGHT_ENDS = "08:00";
 export const USUAL_START = "09:00";
 const USUAL_MINUTES = 60;
 const TOO_SOON = "too-late-to-book";
@@ -38,10 +22,7 @@ export class Day {
   /** The cells for which the user is on the waitlist, keyed by "row.column". */
   waiting = new Map();
 
-  /**
-   * Build the model from the availability response `answer`, which reflects log index `index`. Slots that fall
-   * on a later date have its weekday in their names.
-   */
+  /** Build the model from the availability response `answer`, which reflects log index `index`. */
   constructor(space, answer, index = 0) {
     this.space = space;
     this.date = answer.date;
@@ -61,10 +42,8 @@ export class Day {
       ...slot,
       from: Date.parse(slot.starts_at),
       to: Date.parse(slot.ends_at),
-      name:
-        (slot.starts_at.startsWith(this.date) ? "" : `${weekdayOf(slot.starts_at)} `) +
-        timeName(slot.starts_at) +
-        (turns(at) ? ` ${offsets[at]}` : ""),
+      isOnLaterDate: dateOf(slot.starts_at) !== this.date,
+      needsOffset: turns(at),
     }));
     const known = new Map(space.seats.map((seat) => [seat.id, seat]));
     this.rows = answer.seats.map(({ id, label, slots, gaps, fixed }) => ({
@@ -377,79 +356,8 @@ export class Day {
 export const opensThrough = (space, date) =>
   hoursOn(space, date)?.closes === "24:00" && hoursOn(space, daysAfter(date, 1))?.opens === "00:00";
 
-/** Append the next day's slots that begin before `until` (a local date and time) to an availability response. */
-function withNext(day, next, until) {
-  if (
-    day.slots.at(-1)?.ends_at !== next.slots[0]?.starts_at ||
-    day.seats.some(({ id }, row) => next.seats[row]?.id !== id)
-  )
-    return day;
-  const count = next.slots.filter(({ starts_at: from }) => from.slice(0, 16) < until).length;
-  const joined = (name) => [
-    ...(day[name] ?? day.slots.map(() => null)),
-    ...(next[name] ?? []).slice(0, count),
-  ];
-  return {
-    ...day,
-    refusals: joined("refusals"),
-    room_refusals: joined("room_refusals"),
-    slots: joined("slots"),
-    seats: day.seats.map((seat, row) => ({
-      ...seat,
-      slots: [...seat.slots, ...next.seats[row].slots.slice(0, count)],
-      fixed: seat.fixed || next.seats[row].fixed,
-      gaps: [...(seat.gaps ?? []), ...(next.seats[row].gaps ?? []).map((at) => at + day.slots.length)],
-    })),
-  };
-}
-
-/**
- * Fetch a space's availability from the start of a date, as {body, index}. A booking may cross midnight, so while the
- * space stays open the slots continue up to `until`, a local date and time that defaults to the next morning.
- *
- * The limits in it are the user's, or a new member's for a visitor, or those of changing the booking `bookingId`.
- * @param {any} space
- * @param {string} date
- * @param {{ until?: string, signal?: AbortSignal, bookingId?: string }} options
- */
-export async function readSlots(
-  space,
-  date,
-  { until = `${daysAfter(date, 1)}T${NIGHT_ENDS}`, signal, bookingId } = {},
-) {
-  const dates = [date];
-  for (let last = date; opensThrough(space, last) && `${daysAfter(last, 1)}T00:00` < until; dates.push(last))
-    last = daysAfter(last, 1);
-  const path = `/api/v1/spaces/${encodeURIComponent(space.id)}/availability?date=`;
-  const read = (query) => apiRequest("GET", path + query, { signal });
-  const readForMove = (day) =>
-    read(`${day}&booking_id=${bookingId}`).catch(async (problem) => {
-      if (problem.status !== 422) throw problem;
-      // A node on an older release refuses the parameter, and its limits of a new booking do not apply.
-      const { body, index } = await read(day);
-      return { body: { date: body.date, slots: body.slots, seats: body.seats }, index };
-    });
-  const answers = await Promise.all(dates.map(bookingId ? readForMove : read));
-  return {
-    body: answers
-      .map(({ body }) => ({ ...body, ...body.new_member }))
-      .reduce((day, next) => withNext(day, next, until)),
-    index: Math.min(...answers.map(({ index }) => index)),
-  };
-}
-
-/** Return the first date, starting at `from`, on which the space still has opening hours left. */
-export function firstOpen(space, from = today(space.timezone)) {
-  const now = localText(clusterNow(), space.timezone);
-  const dates = Array.from({ length: STRIP_DAYS }, (_, days) => daysAfter(from, days));
-  return (
-    dates.find((date) => hoursOn(space, date) && `${date}T${hoursOn(space, date).closes}` > now) ?? dates[0]
-  );
-}
-
-/** Return the date on which a screen for booking opens: `wanted`, unless that is missing or over. */
-export const chosenDate = (space, wanted) =>
-  isDate(wanted) && wanted >= today(space.timezone) ? wanted : firstOpen(space);
+/** Return the number of slots in {first, last}. */
+export const lengthOf = ({ first, last }) => last - first + 1;
 
 /** Return whether a selection includes the given cell. */
 export const covers = ({ row, first, last }, atRow, column) =>

@@ -12,7 +12,8 @@ import { user } from "../../lib/session.js";
 import { isLive, spaces, spread } from "../../lib/spaces.js";
 import { daysAfter, overlaps } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
-import { annotate, Day, placesOf, readSlots } from "./day.js";
+import { readSlots } from "./availability.js";
+import { annotate, Day, placesOf } from "./day.js";
 import { mine } from "./requests.js";
 
 const TYPES = [

@@ -10,7 +10,7 @@ import { fitNames } from "../../lib/names.js";
 import { user } from "../../lib/session.js";
 import { shortTime } from "../../lib/time.js";
 import { isLow } from "./desk_list.js";
-import { featuresOf } from "./labels.js";
+import { featuresOf, slotName } from "./labels.js";
 
 const PAGE_ROWS = 10;
 const LIT_MS = 1_200; // Must match the duration of the book-lit animation in grid.css.
@@ -66,7 +66,7 @@ export class Grid {
     this.rows = new Map();
     this.shown = [];
     this.current = [-1, this.first];
-    this.names = day.slots.map(({ name }, at) => (at === day.running ? translate("book.now") : name));
+    this.names = day.slots.map((slot, at) => (at === day.running ? translate("book.now") : slotName(slot)));
     const names = this.names.slice(this.first);
     const isMinor = (name) => names.length > DENSE_FROM && /:(?!00)/.test(name);
     this.table.dataset.day = `${day.space.id} ${day.date}`;

@@ -1,9 +1,10 @@
 // Labels for seats and times on the booking screen. Times in events are in UTC, and are converted to the space's time
 // zone for display.
 
+import { weekdayOf } from "../../lib/date_picker.js";
 import { translate } from "../../lib/i18n.js";
 import { fieldTexts, inZone, seatName, spaceName } from "../../lib/spaces.js";
-import { dateOf, dayName, hoursName, spanName } from "../../lib/time.js";
+import { dateOf, dayName, hoursName, offsetOf, spanName, timeName } from "../../lib/time.js";
 
 /**
  * Return a label such as "Desk A3 · 10:00–12:00 (Moscow, UTC+3)". The day is included if it differs from `date`, and `short`
@@ -31,3 +32,9 @@ export const featuresOf = (space, seat) =>
   ]
     .filter(Boolean)
     .join(" · ");
+
+/** Name a slot of a Day by its start, with the weekday or the UTC offset where the time alone is ambiguous. */
+export const slotName = ({ starts_at: start, isOnLaterDate, needsOffset }) =>
+  [isOnLaterDate && weekdayOf(start), timeName(start), needsOffset && offsetOf(start)]
+    .filter(Boolean)
+    .join(" ");

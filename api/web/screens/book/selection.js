@@ -8,10 +8,9 @@ import { translate } from "../../lib/i18n.js";
 import { seatName } from "../../lib/spaces.js";
 import { clock, dayName } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
-import { covers } from "./day.js";
+import { covers, lengthOf } from "./day.js";
 import { isLow } from "./desk_list.js";
-import { unavailableText } from "./sentences.js";
-import { lengthOf } from "./time_choice.js";
+import { otherHoursText, unavailableText } from "./sentences.js";
 
 export class Selection {
   /** @type {any} The selected desk's cells as {row, first, last}, or null if no desk is selected. */
@@ -129,7 +128,7 @@ export class Selection {
   substitutions() {
     const { choice, day, week } = this.screen;
     const isByHabit = !choice.start && week?.isWanted && week.data;
-    const hoursText = isByHabit ? week.otherHoursText(this.time) : choice.otherHoursText(day, this.hours);
+    const hoursText = isByHabit ? week.otherHoursText(this.time) : otherHoursText(choice, day, this.hours);
     const isDayOver = choice.date && choice.date < day.date;
     const dayText = isDayOver && translate("book.other-day", { day: dayName(choice.date, "weekday") });
     return [dayText, hoursText, this.otherDeskText()].filter(Boolean);

@@ -40,6 +40,12 @@ export function summaryOf(place) {
 /** Say that the user has this booking in another space. */
 export const elsewhereText = (booking) => translate("book.elsewhere", { space: spaceName(booking.space_id) });
 
+/** Say that these slots are not the hours of the user's choice, or return "" if they are. */
+export const otherHoursText = (choice, day, hours) =>
+  choice.isMetBy(day, hours)
+    ? ""
+    : translate("book.other-hours", { hours: `${timeName(choice.start)}–${timeName(choice.end)}` });
+
 /** Say why a seat cannot be had during these slots. The seat may be missing from the day. */
 export function unavailableText(day, seatId, { first, last }) {
   const row = day.rowOf.get(seatId);

@@ -7,6 +7,8 @@ import { translate } from "../../lib/i18n.js";
 import { pick } from "../../lib/picks.js";
 import { clock, dateOf, durationName, shortTime } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
+import { lengthOf } from "./day.js";
+import { slotName } from "./labels.js";
 
 const WHOLE_DAY = { starts: "00:00", ends: "24:00" };
 const USUAL_MINUTES = [30, 60, 120, 180, 240];
@@ -172,7 +174,7 @@ export class TimeChoice {
   startChip(first) {
     const { slots, running } = this.offer.day;
     const click = () => this.onChange({ first, last: first + this.slots - 1 }, "start");
-    const name = first === running ? translate("book.now") : shortTime(slots[first].name);
+    const name = first === running ? translate("book.now") : shortTime(slotName(slots[first]));
     return pick(
       { name: `start-${this.id}`, value: slots[first].starts_at, on: { click } },
       `${name} `,
@@ -185,9 +187,6 @@ export class TimeChoice {
     return this.counts ? translate(`time.free.${this.counts}`, { count }) : "";
   }
 }
-
-/** @param {Hours} hours */
-export const lengthOf = ({ first, last }) => last - first + 1;
 
 const nameOfSlots = (day, slots) => durationName(slots * day.space.slot_minutes);
 

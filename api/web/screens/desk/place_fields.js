@@ -5,9 +5,10 @@ import { choice, el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { clock } from "../../lib/time.js";
 import { field } from "../admin/forms.js";
-import { Day, readSlots } from "../book/day.js";
+import { readSlots } from "../book/availability.js";
+import { Day, lengthOf } from "../book/day.js";
 import { closedText } from "../book/sentences.js";
-import { lengthOf, TimeChoice } from "../book/time_choice.js";
+import { TimeChoice } from "../book/time_choice.js";
 
 /**
  * Build the fields for the day in the input `date`. `before` is the seat and time to begin with, if any, and `extraSeats`

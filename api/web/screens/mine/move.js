@@ -15,16 +15,17 @@ import { seatName, spaceOf } from "../../lib/spaces.js";
 import { clock, DAY_MS, dateOf, daysAfter, overlaps } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { guard } from "../../lib/unsaved.js";
+import { readSlots } from "../book/availability.js";
 import { bestDesk } from "../book/best_desk.js";
 import { Choice } from "../book/choice.js";
-import { Day, readSlots } from "../book/day.js";
+import { Day, lengthOf } from "../book/day.js";
 import { DayHead } from "../book/day_head.js";
 import { featuresOf } from "../book/labels.js";
 import { statesFor, suits } from "../book/moving.js";
-import { closedText, reasonOf, unavailableText } from "../book/sentences.js";
+import { closedText, otherHoursText, reasonOf, unavailableText } from "../book/sentences.js";
 import { summaryLines } from "../book/summary.js";
 import { confirmIfFinal } from "../book/terms.js";
-import { lengthOf, TimeChoice } from "../book/time_choice.js";
+import { TimeChoice } from "../book/time_choice.js";
 import { costLine } from "../passes/cost.js";
 import { isWithin, unpayableSeats } from "../passes/unpayable.js";
 import { roomOf } from "../rooms/attendees.js";
@@ -228,7 +229,7 @@ function drawSummary(form) {
   form.cost?.update({ seat_id, starts_at, slots, booking_id: booking.id }, isRepeated(form));
   form.summary.node.hidden = form.confirm.disabled;
   if (place) form.summary.show(place);
-  const warnings = hours ? [choice.otherHoursText(day, hours), otherSeatText(form)] : [];
+  const warnings = hours ? [otherHoursText(choice, day, hours), otherSeatText(form)] : [];
   fill(
     form.warnings,
     warnings.filter(Boolean).map((text) => el("p", { class: "warn" }, withTimes(text))),

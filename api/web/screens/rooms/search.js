@@ -8,10 +8,11 @@ import { api } from "../../lib/requests.js";
 import { clock, dayName, hoursName, localText } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
 import { field } from "../admin/forms.js";
+import { lengthOf } from "../book/day.js";
 import { featuresOf } from "../book/labels.js";
 import { wish } from "../book/requests.js";
-import { reasonOf, summaryOf } from "../book/sentences.js";
-import { lengthOf, TimeChoice } from "../book/time_choice.js";
+import { otherHoursText, reasonOf, summaryOf } from "../book/sentences.js";
+import { TimeChoice } from "../book/time_choice.js";
 import { leaveWaitlist } from "../mine/actions.js";
 import { waitlistCostText } from "../passes/cost.js";
 import { roomOf } from "./attendees.js";
@@ -92,7 +93,7 @@ export class RoomSearch {
   drawTime() {
     const { day, hours, rooms } = this;
     this.time.node.hidden = !hours;
-    const otherHours = hours ? this.choice.otherHoursText(day, hours) : "";
+    const otherHours = hours ? otherHoursText(this.choice, day, hours) : "";
     fill(this.notice, withTimes(otherHours)).hidden = !otherHours;
     if (!hours) return;
     this.time.draw({

@@ -8,6 +8,7 @@ import { translate } from "../../lib/i18n.js";
 import { fitNames } from "../../lib/names.js";
 import { clock, hoursName, overlaps, shortTime, timeName } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
+import { slotName } from "../book/labels.js";
 import { reasonOf } from "../book/sentences.js";
 
 const GLYPHS = { taken: "×", closed: "–", reserved: "/", blocked: "/" };
@@ -62,7 +63,9 @@ export class Timeline {
       el("th", {
         scope: "col",
         colspan: slots.length,
-        text: shortTime(clock(slots[0].starts_at) === "00:00" ? slots[0].name : timeName(slots[0].starts_at)),
+        text: shortTime(
+          clock(slots[0].starts_at) === "00:00" ? slotName(slots[0]) : timeName(slots[0].starts_at),
+        ),
       }),
     );
     fitNames(this.node, day.rows);
