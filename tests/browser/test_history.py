@@ -196,16 +196,19 @@ async def test_rows_are_sorted_by_date_across_pages(node: Node, open_page: OpenP
     assert shown == [latest["id"], made[15]["id"], made[12]["id"], made[9]["id"]]
 
 
-async def test_history_opens_on_today_and_the_past_with_future_dates_and_filters_folded(
+async def test_history_opens_on_the_nearest_future_bookings_and_the_past(
     node: Node, open_page: OpenPage, alice: str
 ) -> None:
     await booked(node, alice, "A1", SUNDAY, 18)
     await called(node, alice, "/api/v1/series", place("A2", MONDAY, 18) | {"rrule": "FREQ=DAILY;COUNT=36"})
+    cancelled = await booked(node, alice, "A1", TUESDAY, 9)
+    await called(node, alice, f"/api/v1/bookings/{cancelled['id']}/cancel")
     node.replica.clock_ms += DAY_MS
     page = await own_screen(node, open_page, "history", device="phone")
-    dates = page.locator("[data-booking] time:visible")
-    await expect(dates).to_have_text(["23 Nov 2026, 18:00–19:00", "22 Nov 2026, 18:00–19:00"])
-    await expect(dates.last).to_be_in_viewport()
+    rows = page.locator("[data-booking]:visible")
+    await expect(rows).to_have_count(5)
+    await expect(rows).to_contain_text(["cancelled", "24 Nov", "25 Nov", "23 Nov", "22 Nov"])
+    await expect(rows.nth(3)).to_be_in_viewport()
     await expect(page.get_by_label("Status")).to_be_hidden()
-    await page.get_by_text("Future dates: 35").tap()
-    await expect(dates.first).to_contain_text("24 Nov")
+    await page.get_by_role("button", name="Show more").tap()
+    await expect(rows.nth(3)).to_contain_text("26 Nov")
