@@ -1,5 +1,6 @@
 // Dialogs, menus, and the confirmation prompt for unsaved changes.
 
+import { closeOnBack } from "./back.js";
 import { byId, el, find, findAll, withTimes } from "./dom.js";
 import { translate } from "./i18n.js";
 import { busy, button, iconButton } from "./ui.js";
@@ -72,8 +73,9 @@ function replaceOpenDialog(next) {
  * Open a modal <dialog> and return the element, which fires "close" when it closes.
  *
  * - `actions` are the footer buttons. A click closes the dialog unless `act(dialog)` returns false or throws.
- * - `guarded`: confirm before Escape, the close button or an outside click discards edited fields.
- * - `sticky`: ignore outside clicks, for content that is shown only once.
+ * - `guarded`: confirm before Escape, Back, the close button or an outside click discards edited fields.
+ * - `sticky`: ignore outside clicks and Back, for content that is shown only once.
+ * - `backDiscards`: let Back close it without a question, where only a few taps can be lost.
  * - `over`: show it on top of an open dialog, which only a login or a confirmation may do. Any other dialog takes the
  *   open one's place, and that one returns afterwards.
  * @param {{
@@ -82,10 +84,19 @@ function replaceOpenDialog(next) {
  *   over?: boolean,
  *   guarded?: boolean,
  *   sticky?: boolean,
+ *   backDiscards?: boolean,
  *   actions?: { text: string, kind?: string, act?: (dialog: HTMLDialogElement) => unknown }[],
  * }} parts
  */
-export function dialog({ title, content, actions = [], guarded = false, sticky = false, over = false }) {
+export function dialog({
+  title,
+  content,
+  actions = [],
+  guarded = false,
+  sticky = false,
+  over = false,
+  backDiscards = false,
+}) {
   dialogs += 1;
   const heading = el("h2", { id: `dialog-${dialogs}` }, withTimes(title));
   const buttons = actions.map(({ text, kind, act = () => true }) =>
@@ -134,6 +145,7 @@ export function dialog({ title, content, actions = [], guarded = false, sticky =
   });
   box.addEventListener("click", (event) => event.target === box && pressed === box && !sticky && dismiss());
   box.addEventListener("click", () => box.setAttribute("data-used", ""), true);
+  if (!sticky) box.addEventListener("close", closeOnBack(backDiscards ? () => box.close() : dismiss));
   document.body.append(box);
   box.showModal();
   return box;

@@ -1,5 +1,7 @@
 // Client-side routing. Routes are URL hashes such as #/book?space=hq&date=2026-12-01.
 
+import { replaceAddress } from "./back.js";
+
 /** Navigate to a view: `go("book", {space: "hq"})`. */
 export function go(path, parameters = {}) {
   location.hash = hash(path, parameters);
@@ -19,7 +21,7 @@ export function hash(path, parameters = {}) {
  */
 export function note(path, parameters, today = "") {
   const date = parameters.date === today ? null : parameters.date;
-  if (["", path].includes(route().path)) history.replaceState(null, "", hash(path, { ...parameters, date }));
+  if (["", path].includes(route().path)) replaceAddress(hash(path, { ...parameters, date }));
 }
 
 /** Parse the current URL hash into {path, parameters}. */

@@ -93,6 +93,7 @@ export function openMove(booking, done, series = null) {
   const opened = dialog({
     title: translate("mine.moveTitle"),
     content,
+    backDiscards: true,
     actions: [
       { text: translate("mine.stay") },
       { text: translate("mine.move"), kind: "main", act: () => move(form) },
