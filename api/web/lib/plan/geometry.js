@@ -44,6 +44,13 @@ export function boxesOf(seats) {
 export const usualSide = (boxes) =>
   boxes.map((box) => Math.min(box.width, box.height)).sort((a, b) => a - b)[(boxes.length - 1) >> 1] ?? SIDE;
 
+/** Return a function that tells whether one of these seats is a booth: a desk that is much larger than the typical one. */
+export function boothTest(seats) {
+  const sizeOf = (seat) => ({ width: seat.width || SIDE, height: seat.height || SIDE });
+  const usual = usualSide(seats.map(sizeOf));
+  return (seat) => !seat.capacity && usualSide([sizeOf(seat)]) > ROOM_SIDES * usual;
+}
+
 /** Return the box enlarged by the margin that a desk with the side length `usual` has in its grid cell. */
 export function withMargin(box, usual) {
   const by = (usual * MARGIN) / SIDE;

@@ -1,24 +1,22 @@
 // The one rule by which Book, Move and the front desk pick a desk for the user.
 
 import { byName } from "../../lib/names.js";
-import { ROOM_SIDES, SIDE, usualSide } from "../../lib/plan/geometry.js";
+import { boothTest } from "../../lib/plan/geometry.js";
 
 const SEED = "book.seed";
 
 /** Return this device's random number. It is stored, so that a reload suggests the same desk. */
-function deviceSeed() {
+export function deviceSeed() {
   localStorage[SEED] ??= Math.floor(Math.random() * 1e9);
   return Number(localStorage[SEED]);
 }
 
-const sizeOf = (seat) => ({ width: seat.width || SIDE, height: seat.height || SIDE });
-
 /** Return the tests that a good desk passes, the most important first. `model` is the desk to resemble, if any. */
 function virtues(space, model) {
   const paidZones = space.zone_rules.filter((rule) => rule.passes_required).map((rule) => rule.zone);
-  const usual = usualSide(space.seats.map(sizeOf));
+  const isBooth = boothTest(space.seats);
   const costsNoExtra = (seat) => space.policy.passes_required || !paidZones.includes(seat.zone);
-  const isNoBooth = (seat) => usualSide([sizeOf(seat)]) <= ROOM_SIDES * usual;
+  const isNoBooth = (seat) => !isBooth(seat);
   const sparesAccessible = (seat) => !seat.attributes.includes("accessible");
   if (!model) return [costsNoExtra, isNoBooth, sparesAccessible];
   return [
@@ -39,7 +37,7 @@ function virtues(space, model) {
  * @param {any[]} free
  * @param {(string | undefined)[]} wantedIds
  */
-export function bestDesk(space, free, wantedIds = []) {
+export function bestDesk(space, free, wantedIds = [], seed = deviceSeed()) {
   const byId = new Map(free.map((seat) => [seat.id, seat]));
   const wantedId = wantedIds.find((id) => byId.has(id));
   if (wantedId) return byId.get(wantedId);
@@ -48,5 +46,5 @@ export function bestDesk(space, free, wantedIds = []) {
   let best = free;
   for (const virtue of virtues(space, model)) if (best.some(virtue)) best = best.filter(virtue);
   // The order of the labels depends on the language, and that of the IDs does not.
-  return best.toSorted((one, other) => byName(one.id, other.id))[deviceSeed() % best.length];
+  return best.toSorted((one, other) => byName(one.id, other.id))[seed % best.length];
 }

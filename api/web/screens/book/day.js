@@ -6,6 +6,7 @@
 
 import { REFUSALS_BY_TIME, REFUSALS_OF_ANY_SLOT } from "../../lib/facts.js";
 import { clock, dateOf, daysAfter, offsetOf, overlaps, weekdayId } from "../../lib/iso_dates.js";
+import { boothTest } from "../../lib/plan/geometry.js";
 
 const WORST_FIRST = ["past", "mine", "closed", "taken", "reserved"];
 export const USUAL_START = "09:00";
@@ -52,6 +53,9 @@ export class Day {
       gaps,
       fixed,
     }));
+    // Booths come last, wherever their names sort in the reader's language.
+    const isBooth = boothTest(space.seats);
+    this.rows.sort((one, other) => Number(isBooth(one.seat)) - Number(isBooth(other.seat)));
     this.rowOf = new Map(this.rows.map(({ seat }, row) => [seat.id, row]));
   }
 
