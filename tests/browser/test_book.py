@@ -335,27 +335,6 @@ async def test_grid_supports_moving_undoing_cancelling_and_weekly_booking(
     assert await bookings_of(person) == []
 
 
-async def test_selecting_time_that_overlaps_own_booking_offers_to_move_that_booking(
-    cluster: ProcessCluster, open_page: OpenPage
-) -> None:
-    """A user who already has a seat at that time probably wants to swap, so one click moves the booking."""
-    (node, *_) = cluster
-    person = await Person.registered(cluster, "fickle")
-    await person.book("A13", at(10), slots=2)
-    page = await visit(open_page, node, "fickle")
-    await expect(cell(page, "A13, 10:00", "yours")).to_be_visible()
-    await cell(page, "A14, 13:00").click()
-    await expect(bar(page)).not_to_contain_text("You already have")
-    await cell(page, "A14, 11:00").click()
-    await page.keyboard.press("Escape")
-    await cell(page, "A14, 11:00").click()
-    await expect(bar(page)).to_contain_text("You already have Desk A13 · 10:00–12:00")
-    await assert_accessible(page)
-    await press(page, "Move here")
-    await expect(bar(page)).to_contain_text("Moved: Desk A14 · 11:00–12:00")
-    assert [each["seat_id"] for each in await bookings_of(person)] == ["A14"]
-
-
 async def test_offline_booking_shows_notice_and_is_sent_on_reconnect(
     cluster: ProcessCluster, open_page: OpenPage
 ) -> None:

@@ -1,15 +1,18 @@
 """A seeded random walk of a customer through Book and Move, on a phone with a wrong clock.
 
-She taps across spaces with different slots and rules. A rival takes her desks, and she registers on the way. After each step:
+She taps across spaces with different slots and rules. A rival takes her desks, and she registers on the way.
+She keeps most of her bookings, reloads the page and presses Back. After each step:
 
 - the page offers what she last chose, or else says what it has substituted;
 - the offered desk is free, and other hours and the waitlist appear only if none is;
+- her own booking is shown if it covers her hours, and named if it overlaps them;
 - the button is live exactly if the rules allow the offer, and what is stored is what stood beside it.
 
 DESKRAFT_TEST_SEED selects other walks. Times of day are minutes since midnight.
 """
 
 import asyncio
+import itertools
 import random
 import re
 import time
@@ -21,15 +24,23 @@ from scripts.tools.seeds import seed_of_run
 from tests.api.conftest import PASSWORD
 from tests.api.support.admin_spaces import good
 from tests.browser.assertions import WAIT_MS, expect
-from tests.browser.booking import bar, stage, start_chip, tile
+from tests.browser.booking import bar, close_ticket, stage, start_chip, tile
 from tests.browser.owners import FREEZE_DATE, MONDAY, TUESDAY, called
 from tests.browser.pages import row_action
 
-WALKS = 4
-STEPS = 24
+SHORT_WALK = (0, 20)  # The number of a walk, and its least number of steps.
+LONG_WALKS = [pytest.param(number, 50, marks=pytest.mark.nightly) for number in range(1, 5)]
 HOUR = 60
 DESKS = ("X1", "X2", "X3")  # Every space has these IDs.
 OFFER = re.compile(r"(X\d) · (\d\d:\d\d)–(\d\d:\d\d)")
+# The dropdown of durations is blank for a length above her limit, so the length is read from its label.
+READ_BAR = """bar => [
+    bar.checkVisibility() ? bar.textContent : "",
+    bar.matches(":has(.main:enabled)"),
+    document.querySelector(".time-starts :checked")?.value,
+    Number(document.querySelector("[name=slots]")?.value),
+    document.querySelector("[name=slots] + span")?.textContent,
+]"""
 
 
 class Space(NamedTuple):
@@ -55,6 +66,23 @@ def minutes_of(text):
     return int(text[:2]) * HOUR + int(text[3:5])
 
 
+def duration_of(text):
+    return sum(
+        int(number) * (HOUR if unit == "h" else 1) for number, unit in re.findall(r"(\d+)\s(h|min)", text)
+    )
+
+
+def record_of(booking):
+    date, start = booking["starts_at"].split("T")
+    return (
+        booking["space_id"],
+        date,
+        booking["seat_id"],
+        minutes_of(start),
+        minutes_of(booking["ends_at"][11:]),
+    )
+
+
 async def eventually(check):
     """Repeat an async check until its assertions hold, because the page follows a step with a delay."""
     deadline = time.monotonic() + WAIT_MS / 1000
@@ -67,7 +95,7 @@ async def eventually(check):
 
 
 class Walk:
-    """Drives the page, and keeps its own record of her choice and of the rival's bookings."""
+    """Drives the page, and keeps its own record of her choice, her bookings and the rival's."""
 
     def __init__(self, node, admin, page, rng):
         self.node = node
@@ -80,8 +108,12 @@ class Walk:
         self.minutes = 2 * HOUR
         self.desk = ("", "")  # A space and a seat.
         self.taken = set()  # Half hours, as (space, date, seat, start).
+        self.kept = []  # Her bookings, as (space, date, seat, start, end).
+        self.earlier_choices = []  # One for each entry of the browser's history.
+        self.ticket_exits = itertools.cycle(
+            [page.go_back, page.reload, self.cancel, lambda: close_ticket(page)]
+        )
         self.token = ""
-        self.stored = 0
 
     @property
     def space(self):
@@ -91,13 +123,30 @@ class Walk:
         return {(self.space_id, self.date, seat, minute) for minute in range(start, end, 30)}
 
     def free_desks(self, start, end):
-        return [seat for seat in DESKS if not self.taken & self.cells(seat, start, end)]
+        hers = {seat for seat, _, _ in self.own_during(start, end)}
+        return [seat for seat in DESKS if seat not in hers and not self.taken & self.cells(seat, start, end)]
+
+    def own_during(self, start, end):
+        of_day = [booking[2:] for booking in self.kept if booking[:2] == (self.space_id, self.date)]
+        return [(seat, begins, ends) for seat, begins, ends in of_day if begins < end and start < ends]
+
+    @property
+    def longest(self):
+        policy = self.space.policy
+        if "daily_minutes" in policy:
+            return policy["daily_minutes"] - sum(
+                end - start for _, start, end in self.own_during(0, 24 * HOUR)
+            )
+        return policy.get("longest_minutes", 24 * HOUR)
+
+    @property
+    def choice(self):
+        return self.space_id, self.date, self.start, self.minutes, self.desk
 
     def is_allowed(self, start, end):
         policy = self.space.policy
-        longest = policy.get("longest_minutes") or policy.get("daily_minutes") or 24 * HOUR
         is_too_soon = "notice_minutes" in policy and self.date == MONDAY and start < 13 * HOUR
-        return end - start <= longest and not is_too_soon
+        return end - start <= self.longest and not is_too_soon
 
     # The properties.
 
@@ -122,22 +171,42 @@ class Walk:
         her_space, her_seat = self.desk
         if her_space == self.space_id and seat != her_seat:
             assert her_seat not in self.free_desks(start, end), text
-            assert re.search(f"{her_seat} (is|was just) taken", text), text
+            assert re.search(f"{her_seat} (is|was just) taken|already have Desk {her_seat}", text), text
         return seat, start, end
 
     async def check_bar(self):
-        """Return the offer as (seat, start, end). The seat is None if the hours are full."""
-        text, is_live = await bar(self.page).evaluate(
-            "bar => [bar.textContent, bar.matches(':has(.main:enabled)')]"
+        """Return the offer as (seat, start, end). The seat is None if the hours are full or already hers."""
+        text, is_live, starts_at, slots, label = await bar(self.page).evaluate(READ_BAR)
+        assert text
+        start = minutes_of(starts_at[11:])
+        end = start + (slots * self.space.slot or duration_of(label))
+        self.check_hours(text, start, end)
+        names = {
+            own: f"Desk {own[0]} · {clock(own[1])}–{clock(own[2])}" for own in self.own_during(start, end)
+        }
+        picked = self.desk[1] if self.desk[0] == self.space_id else None
+        covering = tuple(
+            name
+            for (seat, begins, ends), name in names.items()
+            if begins <= start and end <= ends and picked in (None, seat)
         )
+        if covering:
+            assert text.startswith(covering) and "Your booking" in text, text
+            return None, start, end
+        assert all(f"You already have {name}" in text for name in names.values()), text
         if "No desks are free" in text:
-            start, end = map(minutes_of, re.findall(r"\d\d:\d\d", text)[:2])
-            self.check_hours(text, start, end)
+            assert f"{clock(start)}–{clock(end)}" in text
             assert not self.free_desks(start, end), text
             return None, start, end
-        seat, start, end = self.check_offer(text)
+        seat, *hours = self.check_offer(text)
+        assert hours == [start, end], text
         assert "Wait for" not in text
         assert is_live == self.is_allowed(start, end), text
+        is_booked_elsewhere = any(
+            space_id != self.space_id and date == self.date and begins < end and start < ends
+            for space_id, date, _, begins, ends in self.kept
+        )
+        assert ("a booking at this time" in text) == (is_live and is_booked_elsewhere), text
         return seat, start, end
 
     async def offer(self):
@@ -148,17 +217,15 @@ class Walk:
         await expect(bar(self.page).locator("h2")).to_have_text(
             f"Booked: Desk {seat} · {clock(start)}–{clock(end)}"
         )
-        (booking,) = (await good(await self.node.get("/history?status=confirmed", self.token)))["items"]
-        assert (booking["space_id"], booking["seat_id"]) == (self.space_id, seat)
-        assert (booking["starts_at"][:16], booking["ends_at"][11:16]) == (
-            f"{self.date}T{clock(start)}",
-            clock(end),
+        bookings = (await good(await self.node.get("/history?status=confirmed", self.token)))["items"]
+        assert sorted(map(record_of, bookings)) == sorted(
+            [*self.kept, (self.space_id, self.date, seat, start, end)]
         )
-        self.stored += 1
 
     # The steps.
 
     async def pick_space(self):
+        self.earlier_choices.append(self.choice)
         self.space_id = self.rng.choice([key for key in SPACES if key != self.space_id])
         await self.page.get_by_label("Space", exact=True).select_option(self.space_id)
 
@@ -170,7 +237,7 @@ class Walk:
         lengths = self.page.locator(f"{scope} [name=slots]")
         slots = self.rng.randint(1, min(7, await lengths.locator("option").count()))
         self.minutes = slots * self.space.slot
-        assert self.is_allowed(14 * HOUR, 14 * HOUR + self.minutes)
+        assert self.minutes <= self.longest or not self.longest
         await lengths.select_option(str(slots))
 
     async def pick_start(self, scope="main"):
@@ -181,8 +248,16 @@ class Walk:
         await start_chip(self.page.locator(scope), clock(self.start)).tap()
 
     async def pick_desk(self):
-        self.desk = self.space_id, self.rng.choice(DESKS)
-        await tile(self.page, self.desk[1]).tap()
+        _, start, end = await self.offer()
+        hers = {seat for seat, _, _ in self.own_during(start, end)}
+        if others := [seat for seat in DESKS if seat not in hers]:
+            self.desk = self.space_id, self.rng.choice(others)
+            await tile(self.page, self.desk[1]).tap()
+
+    async def go_back(self):
+        if self.earlier_choices:
+            self.space_id, self.date, self.start, self.minutes, self.desk = self.earlier_choices.pop()
+            await self.page.go_back()
 
     async def reload(self):
         await self.page.reload()
@@ -204,15 +279,18 @@ class Walk:
 
     async def lose_all_and_go_elsewhere(self):
         _, start, end = await self.offer()
+        if self.own_during(start, end):
+            return
         for seat in self.free_desks(start, end):
             await self.take_last_slot(seat, end)
         await self.offer()
-        here = self.space_id
+        here, choice = self.space_id, self.choice
         for self.space_id in SPACES:
             slot, opens, closes, _ = self.space
             fits = opens <= start and end <= closes and start % slot == end % slot == 0
             if fits and self.is_allowed(start, end) and self.free_desks(start, end):
                 self.start, self.minutes = start, end - start
+                self.earlier_choices.append(choice)
                 name = f"{self.space_id.title()} · {clock(start)}–{clock(end)}"
                 await bar(self.page).get_by_role("button", name=name).tap()
                 return
@@ -227,7 +305,7 @@ class Walk:
         self.token = (await good(answer))["access_token"]
 
     async def book(self):
-        """Book the offer, move it, and cancel it. A visitor may lose the desk while she registers."""
+        """Book the offer, move it, and leave its ticket. A visitor may lose the desk while she registers."""
         seat, start, end = await self.offer()
         if not seat or not self.is_allowed(start, end):
             return
@@ -241,12 +319,18 @@ class Walk:
             if is_lost:
                 return
         await self.check_stored(seat, start, end)
-        await self.move((start, end - start))
+        seat, start, end = await self.move(seat, start, end)
+        self.kept.append((self.space_id, self.date, seat, start, end))
+        self.start, self.minutes, self.desk = start, end - start, ("", "")
+        await next(self.ticket_exits)()
+
+    async def cancel(self):
         await bar(self.page).get_by_role("button", name="Cancel booking").tap()
         await self.page.locator(".toast", has_text="Cancelled").get_by_role("button", name="Close").tap()
-        self.start, self.minutes, self.desk = start, end - start, ("", "")
+        self.kept.pop()
 
-    async def move(self, booked):
+    async def move(self, seat, start, end):
+        """Try other hours in Move, and confirm them or press Back. Return the booking's seat and hours."""
         await row_action(bar(self.page), "move")
         await expect(self.page.locator("dialog [name=move-seat]")).to_be_visible()
         await self.pick_length("dialog")
@@ -254,13 +338,16 @@ class Walk:
         if has_start:
             await self.pick_start("dialog")
         footer = self.page.locator("dialog footer")
-        if not has_start or (self.start, self.minutes) == booked:
-            await footer.get_by_role("button", name="Keep as is").tap()
-            return
+        if not has_start or (self.start, self.minutes) == (start, end - start) or self.rng.random() < 0.4:
+            await self.page.go_back()
+            await expect(footer).to_have_count(0)
+            await self.check_stored(seat, start, end)
+            return seat, start, end
         offer = self.check_offer(await footer.text_content())
         await footer.locator(".main").tap()
         await self.check_stored(*offer)
         await self.page.locator(".toast .only").tap()
+        return offer
 
 
 async def add_spaces(node, admin):
@@ -278,8 +365,8 @@ async def add_spaces(node, admin):
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("number", range(WALKS))
-async def test_page_offers_and_stores_what_she_last_chose(node, open_page, number):
+@pytest.mark.parametrize(("number", "length"), [SHORT_WALK, *LONG_WALKS])
+async def test_page_offers_and_stores_what_she_last_chose(node, open_page, number, length):
     rng = random.Random(f"{seed_of_run()} {number}")
     admin = await node.admin()
     await add_spaces(node, admin)
@@ -291,9 +378,9 @@ async def test_page_offers_and_stores_what_she_last_chose(node, open_page, numbe
     await page.goto(str(node.client.make_url(f"/#/book?space=river&date={MONDAY}&hours=14:00-16:00")))
     walk = Walk(node, admin, page, rng)
     frequent = [walk.pick_space, walk.pick_length, walk.pick_start, walk.pick_desk, walk.lose_desk, walk.book]
-    steps = [*frequent, *frequent, walk.pick_date, walk.reload, walk.lose_all_and_go_elsewhere]
+    steps = [*frequent, *frequent, walk.pick_date, walk.reload, walk.go_back, walk.lose_all_and_go_elsewhere]
     taken = 0
-    while taken < STEPS or not walk.stored:
+    while taken < length or len(walk.kept) < 2:
         offer = await walk.offer()
         step = rng.choice(steps)
         print(walk.space_id, walk.date, offer, step.__name__)

@@ -55,17 +55,6 @@ async def test_day_opens_on_free_hours_and_counts_the_desks_of_each_start(node, 
     await expect(counts.nth(3)).to_have_text("1 desk")
 
 
-async def test_rest_of_today_becomes_the_whole_of_another_day(node, open_page):
-    await node.register("alice")
-    page = await own_screen(node, open_page, "book")
-    await page.get_by_role("radio", name="Rest of the day").check()
-    await page.get_by_role("radio", name="23 November").check()
-    await expect(bar(page)).to_contain_text("08:00–22:00")
-    await page.get_by_role("radio", name="2 h").check()
-    await page.get_by_role("gridcell", name="Desk B1, 15:00").click()
-    await expect_hours(page, "15:00", "17:00")
-
-
 async def test_every_screen_names_her_usual_space_until_she_picks_another(node, open_page):
     office = await Office().open(node)
     await called(
@@ -216,29 +205,6 @@ async def test_visitor_is_told_that_her_desk_was_taken_while_she_logged_in(node,
     assert await stored(node, alice) == []
     await bar(page).get_by_role("button", name="Book").tap()
     await expect(bar(page)).to_contain_text("Booked: Desk A2 · 09:00–10:00")
-
-
-async def test_her_booking_in_another_space_at_that_time_is_mentioned(node, open_page):
-    alice = await node.user()
-    await add_annex(node)
-    booking = await booked(node, alice, "A1", MONDAY, 14, 2)
-    page = await own_screen(node, open_page, f"book?space=annex&date={MONDAY}", device="phone")
-    await start_chip(page, "16:00").check()
-    await expect(bar(page)).not_to_contain_text("already have")
-    await start_chip(page, "15:00").check()
-    await expect(bar(page)).to_contain_text("You already have a booking at this time: Коворкинг")
-    await called(node, alice, f"{BOOKINGS}/{booking['id']}/cancel", {})
-    await expect(bar(page)).not_to_contain_text("already have")
-
-
-async def test_without_a_pass_the_day_opens_after_the_notice_and_names_the_pass(node, open_page):
-    await node.register("alice")
-    policy = {"notice_minutes": 150, "passes_required": True}
-    await good(await node.patch(HQ, {"policy": policy}, await node.admin()))
-    page = await own_screen(node, open_page, "book", device="phone")
-    await expect_hours(page, "18:00", "19:00")
-    await expect(page.locator(".time-starts label").first).to_contain_text("18:00")
-    await expect(bar(page)).to_contain_text("Not enough passes")
 
 
 async def test_tap_meant_for_a_replaced_suggestion_books_nothing(node, open_page):

@@ -113,6 +113,20 @@ async def test_selected_desk_stays_visible_at_400_percent_zoom(node: Node, open_
     assert covered <= 256 / 2
 
 
+async def test_book_has_its_button_and_separate_start_times_at_200_percent_text(
+    node: Node, open_page: OpenPage
+) -> None:
+    page = await at_home(node, open_page, "hq", TUESDAY, device="phone", language="ru", cold=True)
+    devtools = await page.context.new_cdp_session(page)
+    await devtools.send("Page.setFontSizes", {"fontSizes": {"standard": 32}})
+    await page.reload()
+    await expect(page.locator("html")).to_have_css("font-size", "32px")
+    await expect(bar(page).locator(".main")).to_be_in_viewport(ratio=0.99)
+    fits = "chips => chips.map(chip => chip.scrollWidth <= chip.clientWidth)"
+    assert await page.locator(".time-starts span").evaluate_all(fits) == [True] * 14
+    await assert_no_sideways_scroll(page)
+
+
 async def test_long_dialog_keeps_main_button_in_viewport_on_phone(node: Node, open_page: OpenPage) -> None:
     booking = await booked(node, await node.user("alice"), "A1", TUESDAY, 10)
     page = await own_screen(node, open_page, "mine", device="phone")

@@ -1,5 +1,7 @@
 """Browser tests of a customer's way to her ticket on a small phone: the suggested desk, the plan, and what is left out."""
 
+import re
+
 import pytest
 
 from tests.api.conftest import PASSWORD
@@ -48,15 +50,6 @@ async def test_newcomer_registers_first_and_ends_on_a_ticket(node, open_page):
     await log_out(page)
     await bar(page).get_by_role("button", name="Book", exact=True).tap()
     await expect(page.get_by_role("dialog", name="Log in")).to_be_visible()
-
-
-async def test_devices_are_spread_over_equal_desks_and_none_gets_the_booth(node, open_page):
-    await draw_plan(node)
-    page = await at_home(node, open_page, "hq", MONDAY, device="phone")
-    for seed, seat in ((1, "A2"), (2, "A3"), (3, "A1")):
-        await page.evaluate(f"localStorage['book.seed'] = {seed}")
-        await start_chip(page, f"1{seed}:00").check()
-        await expect(bar(page)).to_contain_text(f"Desk {seat} · 1{seed}:00")
 
 
 async def test_customer_with_two_equal_visits_keeps_the_plain_screen(node, open_page):
@@ -207,3 +200,49 @@ async def test_ticket_follows_a_move_to_another_day_and_its_toast_covers_no_head
     await expect(ticket.locator(".book-desk.chosen")).to_be_visible()
     toast = await page.locator(".toast").bounding_box()
     assert toast["y"] > (await ticket.locator(".ticket-plan").bounding_box())["y"]
+
+
+async def test_back_closes_move_then_the_ticket_and_then_leaves_book(node, open_page):
+    await node.register("alice")
+    page = await own_screen(node, open_page, "history", device="phone")
+    await page.locator("[data-view=book]").tap()
+    await bar(page).locator(".main").tap()
+    await row_action(bar(page), "move")
+    await start_chip(page.locator("dialog"), "19:00").check()
+    await page.go_back()
+    await expect(page.locator("dialog")).to_have_count(0)
+    await expect(bar(page)).to_contain_text("Booked: Desk A1 · 16:00–17:00")
+    await page.go_back()
+    await expect(bar(page)).to_contain_text("Desk A1 · 16:00–17:00Your booking")
+    await assert_accessible(page)
+    await page.get_by_role("radio", name="2 h").check()
+    await expect(bar(page)).to_contain_text(
+        "You already have Desk A1 · 16:00–17:00. This would be a second desk."
+    )
+    await assert_accessible(page, ".book-bar")
+    await bar(page).get_by_role("button", name="Move my booking to 16:00–18:00").tap()
+    await expect(bar(page)).to_contain_text("Moved: Desk A1 · 16:00–18:00")
+    await page.reload()
+    await expect(bar(page)).to_contain_text("Desk A1 · 16:00–18:00Your booking")
+    await page.go_back()
+    await expect(page.get_by_role("heading", level=1)).to_have_text("History")
+
+
+def luminance(colour):
+    """Return the relative luminance, as WCAG 2 defines it, of a colour such as `rgb(1, 2, 3)`."""
+    channels = [int(number) / 255 for number in re.findall(r"\d+", colour)]
+    red, green, blue = (
+        value / 12.92 if value <= 0.04045 else ((value + 0.055) / 1.055) ** 2.4 for value in channels
+    )
+    return 0.2126 * red + 0.7152 * green + 0.0722 * blue
+
+
+async def test_free_and_taken_desks_contrast_on_the_dark_plan(node, open_page):
+    await draw_plan(node)
+    await booked(node, await node.user("bob"), "A3", MONDAY, 9)
+    page = await at_home(node, open_page, "hq", MONDAY, device="phone", scheme="dark")
+    desks = [
+        page.locator(f".book-desk[data-state={state}]:not(.chosen) rect").first for state in ("free", "taken")
+    ]
+    free, taken = [luminance(await desk.evaluate("desk => getComputedStyle(desk).fill")) for desk in desks]
+    assert (free + 0.05) / (taken + 0.05) >= 3

@@ -42,7 +42,7 @@ export function closeOnBack(close) {
 addEventListener("popstate", () => {
   const before = entry;
   entry = currentEntry();
-  if (!entry.visit || entry.visit !== before.visit) return;
+  if (!entry.visit || entry.visit !== before.visit || entry.depth === before.depth) return;
   replaceAddress(before.address); // The screen may have changed its address since this entry was made.
   if (entry.depth > before.depth) history.forward();
   else if (layers.length > entry.depth) layers.at(-1)?.();

@@ -33,6 +33,11 @@ export class Choice {
     this.isPart = this.start === "00:00" && this.minutes === DAY_MINUTES;
   }
 
+  /** @returns {Choice} */
+  copy() {
+    return Object.assign(new Choice(), this);
+  }
+
   /** The parameters for the address. Two times of day cannot tell a length above one day. */
   get parameters() {
     return {

@@ -10,7 +10,6 @@ import { nameOf } from "../../lib/session.js";
 import { labelOf, spread } from "../../lib/spaces.js";
 import { hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
-import { annotate } from "./day.js";
 import { face } from "./faces.js";
 
 const WAIT_MS = 4_000; // A change is fetched within this time in a small space. Events meanwhile cause no more fetches.
@@ -32,8 +31,11 @@ export class Company {
   /** @type {any[]} The colleagues' bookings of desks. */
   people = [];
 
-  constructor(screen) {
-    this.screen = screen;
+  /** `pickNear(login)` picks a free desk close to a colleague. */
+  constructor(state, week, pickNear) {
+    this.state = state;
+    this.week = week;
+    this.pickNear = pickNear;
     this.list = el("ul", { class: "plain" });
     this.more = el("div", {});
     this.near = el("div", {
@@ -53,32 +55,33 @@ export class Company {
 
   /** Fetch the list for a newly shown day at once. For a reloaded day, keep the list until the next spread read. */
   dayLoaded() {
-    const { day } = this.screen;
+    const { day } = this.state;
     if (this.last?.key !== keyOf(day)) return this.read(0);
     this.draw(this.last.people);
     return this.read();
   }
 
   /** Schedule a background fetch and redraw of the list in `wait` milliseconds, by default at a random time. */
-  read(wait = Math.random() * WAIT_MS + SPREADS * spread(this.screen.space)) {
+  read(wait = Math.random() * WAIT_MS + SPREADS * spread(this.state.space)) {
     if (this.timer && wait) return;
     clearTimeout(this.timer);
     this.timer = setTimeout(async () => {
       this.timer = 0;
-      const { day, gone } = this.screen;
-      if (!day || gone) return;
+      const { day, isClosed } = this.state;
+      if (!day || isClosed) return;
       const people = day.space.anonymous ? [] : await this.readPeople(day.space.id, day.date);
-      if (day === this.screen.day && !this.screen.gone) this.draw(people);
+      if (day === this.state.day && !this.state.isClosed) this.draw(people);
     }, wait);
   }
 
   /** Render the list of people, reusing the DOM rows that have not changed. */
   draw(present) {
-    const { day, stage, week } = this.screen;
+    const { state, week } = this;
+    const { day } = state;
     const people = present.filter(({ seat_id: id }) => !day.rows[day.rowOf.get(id)]?.seat.capacity);
     this.people = people;
     this.last = { key: keyOf(day), people };
-    stage.redraw(annotate(day, "people", people, nameOf));
+    state.annotate("people", people, nameOf);
     const team = new Set(week.data?.days.flatMap((each) => each.team.map(({ login }) => login)));
     const rank = (person) => Number(person.followed) + Number(team.has(person.login));
     const shown = people.toSorted((one, other) => rank(other) - rank(one)).slice(0, this.limit);
@@ -135,12 +138,12 @@ export class Company {
   /** Build the button to sit near the colleague with this desk and name, or return null if there is none. */
   nearButton(seatId, name) {
     const person = this.people.find((each) => each.seat_id === seatId && nameOf(each) === name);
-    return person && this.screen.week.hasTeam ? this.button(person) : null;
+    return person && this.week.hasTeam ? this.button(person) : null;
   }
 
   row(person) {
     const name = nameOf(person);
-    const seat = labelOf(this.screen.space.id, person.seat_id);
+    const seat = labelOf(this.state.space.id, person.seat_id);
     return el(
       "li",
       {},
@@ -166,7 +169,7 @@ export class Company {
 
   /** Return the slots of a colleague's booking that are not yet past, as {first, last}, or null. */
   hoursLeft(person) {
-    const { day } = this.screen;
+    const { day } = this.state;
     const [first, last] = day.columns(person) ?? [0, -1];
     return last >= day.ahead ? { first: Math.max(first, day.ahead), last } : null;
   }
@@ -174,10 +177,10 @@ export class Company {
   async sitNear(person) {
     const hours = this.hoursLeft(person);
     if (!hours) return;
-    const { finder, selection } = this.screen;
+    const { state } = this;
     // The user keeps her own hours if the colleague is there during any of them.
-    if (hours.last < selection.hours.first || hours.first > selection.hours.last) selection.choose(hours);
-    await finder.findNear(person.login);
+    if (hours.last < state.hours.first || hours.first > state.hours.last) state.choose(hours);
+    await this.pickNear(person.login);
   }
 
   /** Follow or unfollow a colleague. Followers are notified when the colleague books. */

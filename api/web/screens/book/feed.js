@@ -6,14 +6,14 @@
 
 import { onConnection } from "../../lib/api.js";
 import { clusterNow, onClock } from "../../lib/clock.js";
-import { setOutdated } from "../../lib/dom.js";
 import { follow, onReset } from "../../lib/event_stream.js";
+import { Listeners } from "../../lib/listeners.js";
 import { user } from "../../lib/session.js";
-import { isLive, spaces, spread } from "../../lib/spaces.js";
-import { daysAfter, overlaps } from "../../lib/time.js";
+import { inZone, isLive, spaceOf, spaces, spread } from "../../lib/spaces.js";
+import { daysAfter } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
 import { readSlots } from "./availability.js";
-import { annotate, Day, placesOf } from "./day.js";
+import { Day, placesOf } from "./day.js";
 import { mine } from "./requests.js";
 
 const TYPES = [
@@ -33,15 +33,22 @@ const LONGEST_DAYS = 8; // A booking that overlaps a day has begun at most this 
 const DAY_MS = 86_400_000;
 
 export class DayFeed {
-  /** The user's live bookings in all spaces around the displayed day, keyed by id. */
-  bookings = new Map();
   /** @type {any[] | null} Events queued while the day is being fetched, or null if no fetch is in progress. */
   missed = null;
   failed = false;
   timers = {};
 
-  constructor(screen) {
-    this.screen = screen;
+  #loads = new Listeners();
+  #seatEvents = new Listeners();
+  /** Call `listener(isFirst)` after each read of the day. */
+  onLoad = this.#loads.add;
+  /** Call `listener()` after each event that changes a seat of the day. */
+  onSeatEvent = this.#seatEvents.add;
+
+  constructor(state, stage) {
+    this.state = state;
+    this.stage = stage;
+    this.space = state.space; // The newest copy, which reaches the state with the next day that is read.
   }
 
   /** Subscribe to the event stream, and return a function that unsubscribes and cancels the timers. */
@@ -58,15 +65,14 @@ export class DayFeed {
     };
   }
 
-  /** Fetch and render the day. If that day is already displayed, redraw only the changed cells. */
+  /** Fetch the chosen day and the user's bookings, and hand them to the state. */
   async load() {
-    const { screen } = this;
-    const { space, date, stage } = screen;
+    const { space, stage, state } = this;
+    const { date } = state;
     /** @type {any[]} */
     const missed = [];
     this.missed = missed;
-    if (screen.day && screen.day.date !== date) this.setOutdated(true);
-    stage.node.setAttribute("aria-busy", "true");
+    stage.setBusy(true);
     let day;
     let answer;
     let own;
@@ -80,50 +86,36 @@ export class DayFeed {
       this.failed = false;
       day = new Day(space, answer.body, answer.index);
       if (answer.body.running) day.openRunningSlot(answer.body.running, own.bookings);
-      if (!screen.day) await stage.prepare(day);
+      if (!state.day) await stage.prepare(day);
     } catch (problem) {
       if (this.missed !== missed) return;
       this.failed = true;
       this.reload(RETRY_MS * (1 + Math.random()));
       throw problem;
     } finally {
-      if (this.missed === missed) stage.node.removeAttribute("aria-busy");
+      if (this.missed === missed) stage.setBusy(false);
     }
     // A newer fetch has superseded this one, or the screen has closed.
-    if (this.missed !== missed || screen.gone) return;
+    if (this.missed !== missed || state.isClosed) return;
     this.missed = null;
-    this.setOutdated(false);
-    this.bookings = new Map(own.bookings.map((each) => [each.id, each]));
-    const isFirst = !screen.day;
-    const changed = screen.day?.space === space && screen.day.date === date ? screen.day.merge(day) : null;
-    if (changed) screen.selection.cellsChanged(changed, false);
-    else screen.render(day);
-    screen.bar.refresh();
-    stage.redraw(annotate(screen.day, "waiting", own.waiting, () => true));
+    const isFirst = !state.day;
+    state.setDay(day, own.bookings);
+    state.annotate("waiting", own.waiting, () => true);
     for (const event of missed) this.onEvent(event);
     this.reloadAtNextSlot();
-    screen.company?.dayLoaded();
-    screen.actions.goOn();
-    if (isFirst) await stage.unfold();
-  }
-
-  /** Hide or show the parts of the screen that describe the loaded day. */
-  setOutdated(isOutdated) {
-    const { stage, company, time } = this.screen;
-    for (const node of [time.node, stage.node, stage.notice, stage.nothing, stage.count, company?.node])
-      if (node) setOutdated(node, isOutdated);
+    this.#loads.call(isFirst);
   }
 
   /** Schedule `work` (by default `load`) in `wait` milliseconds. Calls with the same `name` are debounced. */
   reload(wait = DEBOUNCE_MS, name = "reload", work = () => this.load()) {
-    if (this.screen.gone) return;
+    if (this.state.isClosed) return;
     clearTimeout(this.timers[name]);
     this.timers[name] = setTimeout(() => busy(null, work), wait);
   }
 
   /** Schedule `work` for an event that reaches all open pages, which must not all read at the same moment. */
   reloadSpread(name = "spread", work = () => this.load()) {
-    this.reload(DEBOUNCE_MS + spread(this.screen.space), name, work);
+    this.reload(DEBOUNCE_MS + spread(this.space), name, work);
   }
 
   /**
@@ -131,10 +123,10 @@ export class DayFeed {
    * are past.
    */
   reloadAtNextSlot() {
-    const { slots, ahead, running } = this.screen.day;
+    const { slots, ahead, running } = this.state.day;
     const wait = (running < 0 ? (slots[ahead]?.from ?? Infinity) : slots[running].to) - clusterNow();
     clearTimeout(this.timers.slot);
-    const jitter = Math.random() * JITTER_MS + SLOT_SPREADS * spread(this.screen.space);
+    const jitter = Math.random() * JITTER_MS + SLOT_SPREADS * spread(this.space);
     if (wait < DAY_MS) this.reload(Math.max(wait, 1_000) + jitter, "slot");
   }
 
@@ -143,26 +135,26 @@ export class DayFeed {
       this.missed.push(event);
       return;
     }
-    const { screen } = this;
     const { type, data } = event;
     const me = user()?.id;
     const isOwn = me && data.user_id === me;
-    if (Number(event.id.split(".")[0]) <= screen.day.index) return;
+    if (Number(event.id.split(".")[0]) <= this.state.day.index) return;
     if (/^deskraft\.(space|assignment|seat\.(?!state))/.test(type)) {
-      if (data.space_id === screen.space.id) this.reloadSpace();
+      if (data.space_id === this.space.id) this.reloadSpace();
       return;
     }
     // An event with a unit and a group id concerns a group's passes, which the user may share.
-    if (isOwn) this.onOwnEvent(event);
+    // Her own event may have changed her waitlist entries and her remaining limits.
+    if (isOwn) this.reload();
     else if (data.unit && data.group_id) this.reloadSpread();
     const places = placesOf(event, me).filter((place) => this.shows(place));
-    for (const place of places) this.put(place, place.state);
-    if (places.length) screen.company?.read();
+    this.apply(places, isOwn ? bookingChangeOf(event) : {});
+    if (places.length) this.#seatEvents.call();
   }
 
   /** Return whether a seat and time can affect the displayed day. A room's gap reaches beyond its booking. */
   shows(place) {
-    const { space, slots } = this.screen.day;
+    const { space, slots } = this.state.day;
     const gap = space.room_gap_minutes * 60_000;
     return (
       place.space_id === space.id &&
@@ -172,62 +164,41 @@ export class DayFeed {
   }
 
   reloadSpace() {
-    const { screen } = this;
     this.reloadSpread("space", async () => {
-      const all = await spaces([screen.space.id]);
-      const space = all.find(({ id }) => id === screen.space.id);
+      const all = await spaces([this.space.id]);
+      const space = all.find(({ id }) => id === this.space.id);
       if (!space) return; // The space is gone, and app.js shows the screen anew.
-      screen.space = space;
+      this.space = space;
       await this.load();
     });
   }
 
-  onOwnEvent({ data, id }) {
-    if (data.booking_id && isLive(data))
-      this.bookings.set(data.booking_id, { ...data, id: data.booking_id, revision: id });
-    else if (data.booking_id && data.status) this.bookings.delete(data.booking_id);
-    this.reload(); // Refetch, because the user's waitlist entries and remaining limits may have changed.
+  /** Report a committed change to the state, and read the day again if the state cannot compute the result. */
+  apply(places, bookings = {}) {
+    if (!this.state.apply(places, bookings)) this.reloadSpread();
   }
 
-  /** Set the cells of a seat and time to `taken`, `mine` or `free`. Refetch the day if the result cannot be computed locally. */
-  put(place, state) {
-    if (place.space_id !== this.screen.day.space.id) return;
-    const changed = this.screen.day.put(place, state);
-    if (changed) this.screen.selection.cellsChanged(changed);
-    else this.reloadSpread();
-  }
-
-  /** Show a booking that was just made on this screen, for the user or for someone else. */
-  add(booking) {
+  /** Report a booking that was just made on this screen, for the user or for someone else. A move frees `before`. */
+  add(booking, before) {
     const isOwn = booking.user_id === user()?.id;
-    if (isOwn) this.bookings.set(booking.id, booking);
-    this.put(booking, isOwn ? "mine" : "taken");
+    const freed = before ? [{ ...before, state: "free" }] : [];
+    this.apply([...freed, { ...booking, state: isOwn ? "mine" : "taken" }], isOwn ? { own: booking } : {});
   }
 
   remove(booking) {
-    this.bookings.delete(booking.id);
-    this.put(booking, "free");
+    this.apply([{ ...booking, state: "free" }], { endedId: booking.id });
   }
+}
 
-  /** Return the user's bookings in this space that overlap these slots. */
-  ownDuring(first, last) {
-    const { slots, space } = this.screen.day;
-    return [...this.bookings.values()].filter(
-      (each) =>
-        each.space_id === space.id &&
-        Date.parse(each.starts_at) < slots[last].to &&
-        Date.parse(each.ends_at) > slots[first].from,
-    );
-  }
-
-  /** Return a booking that the user has in another space during the time of `place`, or undefined. */
-  ownElsewhere(place) {
-    return [...this.bookings.values()].find(
-      (each) => each.space_id !== place.space_id && overlaps(each, place),
-    );
-  }
-
-  bookingAt(row, column) {
-    return this.ownDuring(column, column).find((each) => each.seat_id === this.screen.day.rows[row].seat.id);
-  }
+/** Return what one of the user's own events changes in her bookings, as `BookState.apply` takes it. */
+function bookingChangeOf({ data, id }) {
+  if (!data.booking_id || !data.status) return {};
+  if (!isLive(data)) return { endedId: data.booking_id };
+  const timezone = spaceOf(data.space_id)?.timezone ?? "UTC";
+  const times = {
+    timezone,
+    starts_at: inZone(data.starts_at, timezone),
+    ends_at: inZone(data.ends_at, timezone),
+  };
+  return { own: { ...data, ...times, id: data.booking_id, revision: id } };
 }

@@ -53,6 +53,13 @@ export class Filters {
     this.onChange();
   }
 
+  showAll(space, seatCount) {
+    this.search.value = "";
+    this.wanted.clear();
+    this.draw(space, seatCount);
+    this.onChange();
+  }
+
   /** Update the Filters button. It shows the number of active filters, because they still apply while the panel is collapsed. */
   drawButton() {
     const size = this.wanted.size + Number(Boolean(this.search.value));
@@ -104,7 +111,8 @@ export class Filters {
     offered.push(...asked.filter((each) => each.length === 1).flat());
     const lists = asked.filter((each) => each.length > 1);
     const known = [...offered, ...lists.flat()].map(([value]) => value);
-    this.wanted = new Set([...this.wanted].filter((each) => known.includes(each)));
+    const obsolete = [...this.wanted].filter((value) => !known.includes(value));
+    for (const value of obsolete) this.wanted.delete(value);
     fill(
       this.node,
       offered.map(([value, text]) =>
@@ -128,6 +136,7 @@ export class Filters {
     this.button.hidden = !known.length && this.search.hidden;
     this.node.hidden ||= this.button.hidden;
     this.drawButton();
+    if (obsolete.length) this.onChange();
   }
 }
 

@@ -9,6 +9,7 @@ import { translate } from "../../lib/i18n.js";
 import { fitNames } from "../../lib/names.js";
 import { user } from "../../lib/session.js";
 import { shortTime } from "../../lib/time.js";
+import { covers } from "./day.js";
 import { isLow } from "./desk_list.js";
 import { featuresOf, slotName } from "./labels.js";
 
@@ -28,8 +29,10 @@ export class Grid {
   /** @type {any} */
   head = null;
 
-  constructor(selection) {
-    this.selection = selection;
+  /** `confirm()` books the selected cells. */
+  constructor(state, confirm) {
+    this.state = state;
+    this.confirm = confirm;
     /** @type {any} */
     this.chosen = null; // The selected cells, as {row, first, last}.
     /** @type {number | null} */
@@ -223,7 +226,8 @@ export class Grid {
     this.chosen = chosen && this.rows.has(chosen.row) ? chosen : null;
     if (!this.chosen) return;
     mark(chosen, true);
-    if (isLow()) this.cell(chosen.row, chosen.last).scrollIntoView({ block: "nearest", inline: "nearest" });
+    if (isLow() && !this.state.isSuggested)
+      this.cell(chosen.row, chosen.last).scrollIntoView({ block: "nearest", inline: "nearest" });
   }
 
   reveal({ row, first }) {
@@ -254,11 +258,11 @@ export class Grid {
     let end = from;
     while (
       end !== to &&
-      this.selection.can(row, end + step) &&
+      this.state.can(row, end + step) &&
       Math.abs(end + step - from) < this.day.longest(row)
     )
       end += step;
-    this.selection.choose({ row, first: Math.min(from, end), last: Math.max(from, end) });
+    this.state.choose({ row, first: Math.min(from, end), last: Math.max(from, end) });
     return end;
   }
 
@@ -273,16 +277,16 @@ export class Grid {
 
   /** Handle a click or tap on a cell: start a selection, extend it to this cell, or clear a single-cell selection. */
   pick(row, column) {
-    if (!this.selection.can(row, column)) {
-      this.selection.pressCell(row, column);
+    if (!this.state.can(row, column)) {
+      this.state.pressCell(row, column);
       return;
     }
     const { chosen } = this;
-    if (chosen?.row === row && !this.selection.isSuggested) {
+    if (chosen?.row === row && !this.state.isSuggested) {
       const inside = chosen.first <= column && column <= chosen.last;
       if (inside && chosen.first === chosen.last) {
         this.anchor = null;
-        this.selection.dismiss();
+        this.state.dismiss();
         return;
       }
       if (!inside) {
@@ -295,19 +299,19 @@ export class Grid {
       }
     }
     this.anchor = column;
-    this.stretch(row, column, column + this.selection.pickedSlots - 1);
+    this.stretch(row, column, column + this.state.pickedSlots - 1);
   }
 
   reaches(row, from, to) {
     for (let at = Math.min(from, to); at <= Math.max(from, to); at += 1)
-      if (!this.selection.can(row, at)) return false;
+      if (!this.state.can(row, at)) return false;
     return Math.abs(to - from) < this.day.longest(row);
   }
 
   press(event) {
     this.dragged = false;
     const at = event.pointerType === "mouse" && event.button === 0 ? this.at(event.target) : null;
-    if (!at || !this.selection.can(...at)) return;
+    if (!at || !this.state.can(...at)) return;
     this.dragging = { row: at[0], from: at[1], to: at[1] };
     addEventListener(
       "pointerup",
@@ -334,8 +338,8 @@ export class Grid {
     if (!at || event.altKey || event.metaKey) return;
     const [row, column] = at;
     const last = this.day.slots.length - 1;
-    if (event.key === "Enter" || event.key === " ") this.selection.enter(row, column);
-    else if (event.key === "Escape") this.selection.dismiss();
+    if (event.key === "Enter" || event.key === " ") this.enter(row, column);
+    else if (event.key === "Escape") this.state.dismiss();
     else if (event.shiftKey && (event.key === "ArrowLeft" || event.key === "ArrowRight"))
       this.grow(row, column, event.key === "ArrowLeft" ? -1 : 1);
     else {
@@ -355,6 +359,13 @@ export class Grid {
     event.preventDefault();
   }
 
+  /** Confirm the booking if the user has selected this cell. Otherwise treat the key as a click. */
+  enter(row, column) {
+    const { cells, isSuggested } = this.state;
+    if (cells && !isSuggested && covers(cells, row, column)) this.confirm();
+    else this.pick(row, column);
+  }
+
   /** Return the row that is `by` visible rows away, clamped to the first and last visible rows. */
   rowAway(row, by) {
     const { shown } = this;
@@ -364,7 +375,7 @@ export class Grid {
   grow(row, column, step) {
     const { chosen } = this;
     if (chosen?.row !== row || this.anchor === null || column < chosen.first || column > chosen.last) {
-      if (!this.selection.can(row, column)) return;
+      if (!this.state.can(row, column)) return;
       this.anchor = column;
     }
     const goal = Math.max(this.first, Math.min(this.day.slots.length - 1, column + step));

@@ -1,11 +1,11 @@
-// The booking screen. This module holds the displayed space, date and day model, and wires up the components:
+// The booking screen. This module creates the state and its parts, and has them drawn when the state changes.
 //
+// - state.js, offer.js, choice.js, day.js, best_desk.js: what is chosen, offered and said, without the DOM.
+// - feed.js: reads the day, and reports events to the state.
 // - day_head.js, time_choice.js, filters.js: pickers for the date, hours and kind of desk.
-// - feed.js, day.js: the day's slots, kept current by events.
 // - stage.js: the floor plan, the desk list or the timeline.
-// - choice.js: what the user has chosen.
-// - selection.js, finder.js, best_desk.js: the hours and the desk that the screen offers for that choice.
-// - action_bar.js, actions.js, requests.js, ticket.js: booking the selection.
+// - action_bar.js, offer_views.js, bar_parts.js, ticket.js: the offer in words, with its buttons.
+// - actions.js, requests.js: booking the offer.
 // - member.js: features for logged-in users, such as results, own bookings, "Who's in" and the week (../week/).
 // - member_parts.js: the list of what only members need, which is loaded with the second bundle.
 //
@@ -15,7 +15,7 @@
 
 import { onConnection, Problem } from "../../lib/api.js";
 import { loadMemberParts, memberParts } from "../../lib/bundles.js";
-import { pause } from "../../lib/clock.js";
+import { clusterNow, pause } from "../../lib/clock.js";
 import { clear, el, fill, nextTask } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { note, route } from "../../lib/route.js";
@@ -23,17 +23,14 @@ import { user } from "../../lib/session.js";
 import { currentSpace, spacesToChoose } from "../../lib/spaces.js";
 import { busy, empty, problemText } from "../../lib/ui.js";
 import { ActionBar } from "./action_bar.js";
-import { BookingActions } from "./actions.js";
+import { BookingActions, unfinishedBooking } from "./actions.js";
 import { chosenDate } from "./availability.js";
+import { deviceSeed } from "./best_desk.js";
 import { Choice } from "./choice.js";
 import { DayHead } from "./day_head.js";
 import { DayFeed } from "./feed.js";
-import { Filters } from "./filters.js";
-import { Finder } from "./finder.js";
-import { placeOf } from "./labels.js";
-import { Selection } from "./selection.js";
 import { Stage } from "./stage.js";
-import { TimeChoice } from "./time_choice.js";
+import { BookState, isTap } from "./state.js";
 
 const RETRY_MS = 3_000;
 
@@ -42,187 +39,108 @@ let openChoice = null;
 /** The last member in this tab and the desk that she picked, which the next member must not inherit. */
 let lastPick = { userId: "", desk: "" };
 
-class Screen {
-  /** @type {any} */
-  day = null;
-  /** @type {any} */
-  company = null;
-  /** @type {any} */
-  preferences = null;
-  /** @type {any} The member's week, or null for a visitor. */
-  week = null;
-  choice = new Choice();
-  /** @type {(() => unknown)[]} */
-  stops = [];
-  gone = false;
-
-  constructor(container) {
-    this.container = container;
-    this.feed = new DayFeed(this);
-    this.selection = new Selection(this);
-    this.head = new DayHead((date) => this.visit(date));
-    this.time = new TimeChoice((hours, tapped) => this.selection.setHours(hours, tapped), {
-      counts: "desks",
-      offersFull: true,
-    });
-    this.time.node.hidden = true;
-    this.filters = new Filters(() => this.selection.filtersChanged());
-    this.stage = new Stage(this);
-    this.actions = new BookingActions(this);
-    this.finder = new Finder(this);
-    this.bar = new ActionBar(this);
-    // A live region through which the action bar addresses screen readers.
-    this.announcement = el("p", { class: "unseen", role: "status" });
-    this.tools = el(
-      "div",
-      { class: "book-tools", hidden: true },
-      this.stage.count,
-      this.filters.search,
-      this.filters.button,
-      this.stage.tabs,
-      this.filters.node,
-    );
-    this.node = el("div", { class: "book-day" });
-  }
-
-  async start(parameters) {
-    const all = await this.retrying(spacesToChoose);
-    if (!all.length) {
-      fill(this.container, el("h1", { text: translate("book.title") }), empty(translate("book.no-spaces")));
-      return () => {};
+/** Resolve with the result of `read`, showing the error and retrying until the cluster responds. */
+async function retrying(container, read) {
+  for (;;) {
+    try {
+      return await read();
+    } catch (problem) {
+      if (!(problem instanceof Problem)) throw problem;
+      fill(container, empty(problemText(problem)));
+      await pause(RETRY_MS);
+      clear(container);
     }
-    const isBare = !parameters.date && !parameters.hours && !parameters.desk;
-    this.choice = (isBare && openChoice) || new Choice(parameters);
-    const isInherited = user() && user().id !== lastPick.userId && this.choice.desk === lastPick.desk;
-    if (isInherited && !this.actions.unfinished) this.choice.desk = "";
-    const stop = () => {
-      this.gone = true;
-      for (const each of this.stops) each();
-    };
-    if (user()) await this.retrying(loadMemberParts);
-    if (user() && this.container.isConnected) await memberParts.loadWeek(this, parameters.for);
-    if (!this.container.isConnected) return stop;
-    this.space = await this.retrying(currentSpace);
-    await this.head.prepare(this.space);
-    if (!this.container.isConnected) return stop; // The user has navigated to another screen in the meantime.
-    this.date = chosenDate(this.space, this.choice.date);
-    const hasDate = this.date === parameters.date || Boolean(this.actions.unfinished);
-    fill(this.container, el("h1", { class: "unseen", text: translate("book.title") }));
-    if (this.week && memberParts.showWeekAlone(this, hasDate)) return stop;
-    this.mount();
-    if (this.week) memberParts.showWeekBeside(this);
-    this.note();
-    this.head.draw(this.space, this.date);
-    this.stops.push(
-      this.feed.start(),
-      this.stage.start(),
-      this.bar.start(),
-      onConnection((connection) => this.actions.connectionChanged(connection)),
-    );
-    await busy(null, () => this.feed.load());
-    if (this.week) memberParts.attach(this);
-    return stop;
-  }
-
-  /** Resolve with the result of `read`, showing the error and retrying until the cluster responds. */
-  async retrying(read) {
-    for (;;) {
-      try {
-        return await read();
-      } catch (problem) {
-        if (!(problem instanceof Problem)) throw problem;
-        fill(this.container, empty(problemText(problem)));
-        await pause(RETRY_MS);
-        clear(this.container);
-      }
-    }
-  }
-
-  /**
-   * Render the parts that do not need the day's data. The rest appears all at once when the day has loaded, to avoid
-   * layout shifts.
-   */
-  mount() {
-    this.container.classList.add("book");
-    this.container.append(this.node);
-    this.node.append(
-      this.head.node,
-      this.time.node,
-      this.tools,
-      this.stage.notice,
-      this.stage.nothing,
-      this.stage.node,
-      this.bar.fold,
-      this.announcement,
-      this.bar.node,
-    );
-  }
-
-  /** Switch to another date. */
-  async visit(date) {
-    this.date = date;
-    this.choice.date = date;
-    this.selection.offeredId = "";
-    this.selection.lostId = "";
-    if (!this.actions.sending && this.bar.mode !== "unknown") this.selection.release();
-    this.note();
-    this.head.draw(this.space, date);
-    await busy(null, () => this.feed.load());
-    if (!this.bar.mode) this.selection.offer();
-  }
-
-  /** End the choice once it is booked, so that the next visit to this screen starts afresh. */
-  finish() {
-    openChoice = null;
-  }
-
-  /** Put the user's choices into the address. A visitor who has chosen nothing gets her usual space when she logs in. */
-  note() {
-    const isSpaceChosen = this.choice.date || route().parameters.space;
-    note("book", {
-      space: isSpaceChosen ? this.space.id : null,
-      ...this.choice.parameters,
-      for: this.week?.whom || null,
-    });
-    openChoice = this.choice;
-    if (user()) lastPick = { userId: user().id, desk: this.choice.desk };
-    this.week?.mark(this.date);
-  }
-
-  /** Render a day from scratch, and offer the user's choice on it. */
-  render(day) {
-    const { actions, bar, selection } = this;
-    const { cells } = selection;
-    const place = cells && this.day.place(cells.row, cells.first, cells.last);
-    const before = this.day;
-    this.day = day;
-    this.selection.reset(before);
-    this.head.draw(this.space, this.date);
-    this.filters.draw(this.space, day.rows.length);
-    const hasChoice = this.selection.hours && day.rows.some(({ seat }) => !seat.capacity);
-    this.time.node.hidden = !hasChoice;
-    this.tools.hidden = !hasChoice;
-    this.stage.render();
-    if (actions.sending) actions.markSending(day.cells(actions.place));
-    if (![null, "choice", "full"].includes(bar.mode)) return;
-    if (place && day.isTaken(place)) selection.lostId = place.seat_id;
-    selection.offer();
-    if (place && !actions.isOffered(place)) bar.holdTaps();
-  }
-
-  /** Return the label of a seat and time, such as "A3 · 10:00–12:00". */
-  what(place, short = false) {
-    return placeOf(this.space, this.date, place, short);
   }
 }
 
-export default {
-  path: "book",
-  title: "book.title",
-  needs: "nobody",
-  inSpace: true,
-  async show(container, parameters) {
-    await nextTask();
-    return new Screen(container).start(parameters);
-  },
-};
+/** Return the choice in the address, or else the one that the user has left open. */
+function firstChoice(parameters) {
+  const isBare = !parameters.date && !parameters.hours && !parameters.desk;
+  const choice = (isBare && openChoice) || new Choice(parameters);
+  const isInherited = user() && user().id !== lastPick.userId && choice.desk === lastPick.desk;
+  if (isInherited && !unfinishedBooking()) choice.desk = "";
+  return choice;
+}
+
+/** Put the user's choice into the address. A visitor who has chosen nothing gets her usual space when she logs in. */
+function keepChoice({ choice, isBooked, space }, member) {
+  const isSpaceChosen = choice.date || route().parameters.space;
+  note("book", {
+    space: isSpaceChosen ? space.id : null,
+    ...choice.parameters,
+    for: member?.week.whom || null,
+  });
+  openChoice = isBooked ? null : choice;
+  if (user()) lastPick = { userId: user().id, desk: choice.desk };
+}
+
+/**
+ * Build the day's parts in `container`. The head appears at once, and the rest together when the day has loaded, to avoid
+ * layout shifts. `member` is null for a visitor. Return the feed, and the functions that stop the parts.
+ */
+function mount(container, state, head, member) {
+  const stage = new Stage(state, {
+    confirm: () => bar.pressButton(),
+    focusButton: () => bar.focusButton(),
+    meet: (row) => busy(null, () => actions.meet(row)),
+  });
+  const feed = new DayFeed(state, stage);
+  const actions = new BookingActions(state, feed, member);
+  const bar = new ActionBar({ state, actions, feed, member, stage });
+  const node = el("div", { class: "book-day" }, head.node, stage.nodes, bar.nodes);
+  container.classList.add("book");
+  container.append(node);
+  head.draw(state.space, state.date);
+  keepChoice(state, member);
+
+  state.onChange((change) => {
+    if (isTap(change)) keepChoice(state, member);
+    if (change.cause === "date" || change.cause === "day") head.draw(state.space, state.date);
+    node.classList.toggle("ticketed", state.offer.mode === "done");
+    bar.draw(change);
+    stage.draw(change);
+    if (change.cause === "date") busy(null, () => feed.load());
+  });
+  feed.onLoad((isFirst) => {
+    if (!isFirst) return;
+    actions.goOn();
+    stage.unfold(bar.node);
+  });
+  member?.attach({ state, node, head, feed, stage, bar });
+  const stopRetries = onConnection((connection) => actions.connectionChanged(connection));
+  return { feed, stops: [() => state.close(), feed.start(), stage.start(), bar.start(), stopRetries] };
+}
+
+async function show(container, parameters) {
+  await nextTask();
+  if (!(await retrying(container, spacesToChoose)).length) {
+    fill(container, el("h1", { text: translate("book.title") }), empty(translate("book.no-spaces")));
+    return undefined;
+  }
+  const choice = firstChoice(parameters);
+  if (user()) await retrying(container, loadMemberParts);
+  const member = user() && container.isConnected ? await memberParts.Member.load(parameters.for) : null;
+  if (!container.isConnected) return member?.stop; // The user has navigated to another screen in the meantime.
+  const space = await retrying(container, currentSpace);
+  const head = new DayHead((date) => state.visit(date));
+  await head.prepare(space);
+  if (!container.isConnected) return member?.stop;
+
+  const date = chosenDate(space, choice.date);
+  const state = new BookState(
+    { space, date, choice, whom: member?.week.whom },
+    { now: clusterNow, seed: deviceSeed(), habitsOn: (shown) => member?.habitsOn(shown) ?? {} },
+  );
+  fill(container, el("h1", { class: "unseen", text: translate("book.title") }));
+  member?.offerOtherWeeks(state);
+  const hasDate = date === parameters.date || unfinishedBooking();
+  if (!hasDate && member?.showWeekAlone(container, state)) return member.stop;
+  const { feed, stops } = mount(container, state, head, member);
+  await busy(null, () => feed.load());
+  return () => {
+    for (const stop of stops) stop();
+    member?.stop();
+  };
+}
+
+export default { path: "book", title: "book.title", needs: "nobody", inSpace: true, show };

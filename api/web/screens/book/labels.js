@@ -22,6 +22,9 @@ export function placeOf(space, date, place, short = false) {
   return `${name} · ${other}${span}`;
 }
 
+/** Return `placeOf` for the space and date of Book's state. */
+export const whatOf = ({ space, date }, place, short = false) => placeOf(space, date, place, short);
+
 /** Return a seat's features as text, such as "Hall · monitor · Screen: 27 in". */
 export const featuresOf = (space, seat) =>
   [

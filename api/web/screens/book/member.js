@@ -1,79 +1,136 @@
 // The booking screen's features for logged-in users.
 
-import { el, icon } from "../../lib/dom.js";
+import { el, icon, setOutdated } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
 import { chosenSpaceId, setUsualSpace } from "../../lib/spaces.js";
-import { toast } from "../../lib/ui.js";
+import { clock } from "../../lib/time.js";
+import { busy, toast } from "../../lib/ui.js";
 import { balanceLine } from "../passes/balance.js";
 import { Week } from "../week/index.js";
 import { Company } from "./company.js";
+import { suggestions } from "./finder.js";
+import { whatOf } from "./labels.js";
 import { Preferences } from "./preferences.js";
+import { followTicket } from "./ticket.js";
 
 const WIDE = matchMedia("(min-width: 64rem)"); // Room for the week beside the day. Must match week/style.css.
 
-/** Read the member's week, which also tells her usual space, desk and hours. `whom` is a represented user's id. */
-export async function loadWeek(screen, whom = "") {
-  const spaceId = chosenSpaceId() ?? "";
-  const week = new Week(spaceId, whom);
-  screen.week = week;
-  screen.stops.push(week.live.stop);
-  [screen.preferences] = await Promise.all([Preferences.read().catch(() => null), week.live.load()]);
-  if (!spaceId && week.data) setUsualSpace(week.data.space_id);
-  const forWhom = screen.preferences?.forWhom(whom);
-  if (!forWhom) return;
-  forWhom.ariaLabel = translate("week.whose");
-  forWhom.addEventListener("change", async () => {
-    screen.selection.dismiss();
-    await week.show(week.spaceId, forWhom.value);
-    screen.selection.offer();
-  });
-  week.choices.append(forWhom);
-}
+export class Member {
+  /** @type {Company | null} */
+  company = null;
 
-function balanceOf(screen) {
-  const { node, stop } = balanceLine(screen.space);
-  screen.stops.push(stop);
-  return node;
-}
+  /** Read the member's week, which also tells her usual space, desk and hours. `whom` is a represented user's id. */
+  static async load(whom = "") {
+    const spaceId = chosenSpaceId() ?? "";
+    const week = new Week(spaceId, whom);
+    const [preferences] = await Promise.all([Preferences.read().catch(() => null), week.live.load()]);
+    if (!spaceId && week.data) setUsualSpace(week.data.space_id);
+    return new Member(week, preferences);
+  }
 
-function onWidth(screen, listener) {
-  WIDE.addEventListener("change", listener);
-  screen.stops.push(() => WIDE.removeEventListener("change", listener));
-}
+  constructor(week, preferences) {
+    this.week = week;
+    this.preferences = preferences;
+    this.stops = [week.live.stop];
+  }
 
-/** On a narrow screen, show only the week if the member has one and the address has no date. Return whether it is shown. */
-export function showWeekAlone(screen, hasDate) {
-  const { container, week } = screen;
-  if (WIDE.matches || hasDate || !week.isWanted) return false;
-  container.append(balanceOf(screen), week.node);
-  onWidth(screen, () => go("book", { space: week.spaceId, date: screen.date }));
-  return true;
-}
+  stop = () => {
+    for (const stop of this.stops) stop();
+  };
 
-/** Put the week beside the day. A narrow screen hides it, and gets a link back to it. */
-export function showWeekBeside(screen) {
-  const { head, week } = screen;
-  screen.node.before(week.node);
-  head.node.before(balanceOf(screen));
-  week.openDay = (date) => screen.visit(date);
-  onWidth(screen, week.live.soon);
-  if (!week.isWanted) return;
-  head.node.classList.add("with-week");
-  const href = hash("book", { space: screen.space.id });
-  head.days.node.prepend(
-    el("a", { class: "button quiet week-back", href, "aria-label": translate("week.title") }, icon("left")),
-  );
-}
+  /** @returns {import("./offer.js").Habits} */
+  habitsOn(date) {
+    const { data, isWanted } = this.week;
+    const desks = { favourites: this.preferences?.favourites, usualSeatId: data?.usual_seat_id };
+    if (!isWanted || !data) return desks;
+    const { offer, time } = data.days.find((day) => day.date === date) ?? {};
+    return {
+      ...desks,
+      weekSeatId: offer?.seat_id,
+      times: time ? [clock(time.starts_at), clock(time.ends_at)] : [data.starts, data.ends],
+    };
+  }
 
-/** Add the colleagues to the day, and announce promotions from the waitlist. */
-export function attach(screen) {
-  if (screen.gone) return;
-  screen.company = new Company(screen);
-  screen.stage.map.after(screen.company.near);
-  screen.stage.node.after(screen.company.node);
-  screen.company.read(0);
-  const announce = ({ data }) => toast(translate("book.promoted", { what: screen.what(data) }));
-  screen.stops.push(followOwn(["deskraft.waitlist.promoted"], announce));
+  /** Return a label such as "For Ada" if a booking or waitlist entry belongs to a person whom the user represents. */
+  forOther({ user_id: id = "" }) {
+    return this.preferences?.forOther(id);
+  }
+
+  /** Let a deputy switch to the week of a person whom she represents. */
+  offerOtherWeeks(state) {
+    const { preferences, week } = this;
+    const forWhom = preferences?.forWhom(week.whom);
+    if (!forWhom) return;
+    forWhom.ariaLabel = translate("week.whose");
+    forWhom.addEventListener("change", async () => {
+      state.setWhom(forWhom.value);
+      await week.show(week.spaceId, forWhom.value);
+      state.represent(week.whom); // The desk on offer now follows that person's habits.
+    });
+    week.choices.append(forWhom);
+  }
+
+  balance(state) {
+    const { node, stop } = balanceLine(state.space);
+    this.stops.push(stop);
+    return node;
+  }
+
+  onWidth(listener) {
+    WIDE.addEventListener("change", listener);
+    this.stops.push(() => WIDE.removeEventListener("change", listener));
+  }
+
+  /** On a narrow screen, show only the week if the member has one. Return whether it is shown. */
+  showWeekAlone(container, state) {
+    const { week } = this;
+    if (WIDE.matches || !week.isWanted) return false;
+    container.append(this.balance(state), week.node);
+    this.onWidth(() => go("book", { space: week.spaceId, date: state.date }));
+    return true;
+  }
+
+  /** Add the week, the balance and the colleagues to the day, follow a ticket, and announce promotions from the waitlist. */
+  attach({ state, node, head, feed, stage, bar }) {
+    this.showWeekBeside(state, node, head);
+    node.prepend(this.balance(state));
+    this.showCompany(state, feed, stage, bar);
+    feed.onLoad(() => busy(null, () => followTicket(state, this)));
+    const announce = ({ data }) => toast(translate("book.promoted", { what: whatOf(state, data) }));
+    this.stops.push(followOwn(["deskraft.waitlist.promoted"], announce));
+  }
+
+  /** Put the week beside the day. A narrow screen hides it, and gets a link back to it. */
+  showWeekBeside(state, dayNode, head) {
+    const { week } = this;
+    dayNode.before(week.node);
+    week.followDay(state);
+    this.onWidth(week.live.soon);
+    if (!week.isWanted) return;
+    head.node.classList.add("with-week");
+    const href = hash("book", { space: state.space.id });
+    head.days.node.prepend(
+      el("a", { class: "button quiet week-back", href, "aria-label": translate("week.title") }, icon("left")),
+    );
+  }
+
+  showCompany(state, feed, stage, bar) {
+    const pickNear = async (login) => {
+      const { hours } = state;
+      const near = await suggestions(state, stage.filters.having(), state.space, login);
+      if (state.hours !== hours) return;
+      state.pickAmong(near.map((place) => place.seat_id));
+      if (state.cells) stage.reveal(state.cells);
+      bar.focusButton();
+    };
+    const company = new Company(state, this.week, pickNear);
+    this.company = company;
+    stage.map.after(company.near);
+    stage.node.after(company.node);
+    feed.onLoad(() => company.dayLoaded());
+    feed.onSeatEvent(() => company.read());
+    state.onChange(() => setOutdated(company.node, state.day?.date !== state.date));
+  }
 }

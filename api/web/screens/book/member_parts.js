@@ -3,19 +3,19 @@
 
 import { previewSeries } from "../mine/series.js";
 import { bookRoom } from "../rooms/booking.js";
-import { attach, loadWeek, showWeekAlone, showWeekBeside } from "./member.js";
-import { joinWaitlist, showOwn } from "./own_booking.js";
-import { showRefusal, showResponse } from "./results.js";
+import { Member } from "./member.js";
+import { joinWaitlist, ownView } from "./own_booking.js";
+import { seriesView, showRefusal, showResponse } from "./results.js";
+import { ticketView } from "./ticket.js";
 
 export default {
-  attach,
   bookRoom,
   joinWaitlist,
-  loadWeek,
+  Member,
+  ownView,
   previewSeries,
-  showOwn,
+  seriesView,
   showRefusal,
   showResponse,
-  showWeekAlone,
-  showWeekBeside,
+  ticketView,
 };

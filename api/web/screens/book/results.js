@@ -8,45 +8,45 @@ import { hoursName } from "../../lib/time.js";
 import { busy, button, problemText, refusalText, toast } from "../../lib/ui.js";
 import { undoSeries } from "../mine/actions.js";
 import { confirmExpired } from "../passes/refund.js";
+import { title } from "./bar_parts.js";
 import { Choice } from "./choice.js";
-import { showTicket } from "./ticket.js";
+import { whatOf } from "./labels.js";
+import { whenOf } from "./sentences.js";
 
 /** Show a successful response. `answer` is the booking or series; after a move, `moved` is the booking's previous state. */
-export function showResponse(screen, answer, moved, isHere) {
-  const { feed, selection } = screen;
-  selection.dismiss();
-  screen.finish();
+export function showResponse(state, feed, answer, moved, isHere) {
   if (answer.items) {
     for (const { booking } of answer.items) if (booking) feed.add(booking);
-    showSeries(screen.bar, answer.items, () => cancelSeries(screen, answer));
+    state.showResult({ mode: "series", id: answer.id, items: answer.items });
     return;
   }
-  if (moved) feed.put(moved, "free");
-  feed.add(answer);
-  showTicket(screen, answer, { moved, isHere });
+  feed.add(answer, moved);
+  state.showResult({ mode: "done", booking: answer, moved, isHere });
 }
 
-function showSeries(bar, items, undo) {
+/** Build the action bar's view of the dates of a series. */
+export function seriesView({ id, items }, context) {
+  const { close, state } = context;
   const text = translate("book.series", {
     booked: items.filter(({ booking }) => booking).length,
     count: items.length,
   });
-  const lines = items.map((item) => (item.booking ? bookedLine(bar, item.booking) : refusedLine(bar, item)));
-  bar.show(
-    "series",
-    bar.title(text, bar.screen.space.name),
-    el("ul", { class: "book-series", tabindex: 0, "aria-label": text }, lines),
-    undo && bar.button("book.undo-series", undo),
-    bar.button("ui.close", bar.dismiss, "main"),
+  const lines = items.map((item) =>
+    item.booking ? bookedLine(state, item.booking) : refusedLine(state, item),
   );
-  bar.showMessage(text);
-  bar.read();
+  const nodes = [
+    title(text, state.space.name),
+    el("ul", { class: "book-series", tabindex: 0, "aria-label": text }, lines),
+    id && button(translate("book.undo-series"), () => cancelSeries(context, { id, items }), "quiet"),
+    button(translate("ui.close"), close, "main"),
+  ];
+  return { nodes, spoken: text };
 }
 
-function bookedLine(bar, booking) {
+function bookedLine(state, booking) {
   const parts = [booking.seat_label, hoursName(booking.starts_at, booking.ends_at)];
   if (booking.status === "requested") parts.push(translate("history.requested"));
-  const text = `✓ ${bar.when(booking, true)}: ${parts.join(" · ")}`;
+  const text = `✓ ${whenOf(state.space, booking, true)}: ${parts.join(" · ")}`;
   return el("li", { "data-state": "mine" }, el("span", { text }));
 }
 
@@ -57,9 +57,11 @@ function openPlace(place) {
   go("book", { space: place.space_id, ...choice.parameters });
 }
 
-function refusedLine(bar, item) {
-  const text = `× ${bar.when(item, true)}: ${violationText({ ...item, contact: bar.screen.space.contact })}`;
-  const buttons = item.alternatives.map((place) => button(bar.what(place, true), () => openPlace(place)));
+function refusedLine(state, item) {
+  const text = `× ${whenOf(state.space, item, true)}: ${violationText({ ...item, contact: state.space.contact })}`;
+  const buttons = item.alternatives.map((place) =>
+    button(whatOf(state, place, true), () => openPlace(place)),
+  );
   const options = buttons.length > 0 && el("div", { class: "book-options" }, buttons);
   return el("li", { "data-state": "taken" }, el("span", { text }), options);
 }
@@ -73,26 +75,23 @@ function violationText(item) {
   return known ? refusalText(item.code, item) : translate("book.state.taken");
 }
 
-async function cancelSeries({ feed, selection }, { id, items }) {
+async function cancelSeries({ close, feed }, { id, items }) {
   if (!(await confirmExpired(items.flatMap((item) => item.booking ?? [])))) return;
   for (const booking of await undoSeries(id)) feed.remove(booking);
-  selection.dismiss();
+  close();
 }
 
-export async function showRefusal({ bar, feed, selection }, place, problem) {
+export async function showRefusal(state, feed, place, problem) {
+  const isLost = problem.code === "seat-taken" && !problem.body.items;
+  if (isLost) feed.apply([{ ...place, state: "taken" }]);
+  state.refused(isLost ? place.seat_id : "");
   if (!(problem instanceof Problem)) throw problem;
-  selection.release();
   const { items, until, next_start: next } = problem.body;
-  if (items && !until && !next) {
-    const days = items.map((each) => ({ starts_at: place.starts_at, ...each }));
-    showSeries(bar, days, null);
-  } else if (problem.code === "seat-taken") {
-    selection.lostId = place.seat_id;
-    feed.put(place, "taken");
-    bar.holdTaps();
-    selection.offer();
-    bar.read();
-  } else toast(problemText(problem), { kind: "bad" });
+  if (items && !until && !next)
+    state.showResult({
+      mode: "series",
+      items: items.map((item) => ({ starts_at: place.starts_at, ...item })),
+    });
+  else if (!isLost) toast(problemText(problem), { kind: "bad" });
   await busy(null, () => feed.load());
-  if (!bar.mode) selection.offer();
 }

@@ -1,11 +1,11 @@
-// The area of the booking screen that shows the desks. A space with a floor plan opens on the plan, with the desk list
+// The area of the booking screen with the hours and desks. A space with a floor plan opens on the plan, with the desk list
 // beside or below it for keyboard and screen reader users. The other layout is the timeline. A phone shows either the
 // plan or the list.
 //
 // Only visible desks are built, one page at a time, and updates touch only the elements that changed.
 
 import { linkButton } from "../../lib/components.js";
-import { el, fill, find, findAll, icon, inSteps, nextTask, setText } from "../../lib/dom.js";
+import { el, fill, find, findAll, icon, inSteps, nextTask, setOutdated, setText } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { measure } from "../../lib/plan/desk.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
@@ -16,9 +16,12 @@ import { passNote } from "../passes/cost.js";
 import { firstOpen } from "./availability.js";
 import { covers } from "./day.js";
 import { DeskList } from "./desk_list.js";
+import { Filters } from "./filters.js";
 import { Grid } from "./grid.js";
+import { isDesk } from "./offer.js";
 import { Plan } from "./plan.js";
-import { closedText, reasonOf } from "./sentences.js";
+import { closedText } from "./sentences.js";
+import { TimeChoice } from "./time_choice.js";
 
 const LAYOUT = "book.layout";
 const LIST_PAGE = 40;
@@ -29,10 +32,6 @@ const TOP = 61;
 const PHONE = matchMedia("(max-width: 40rem)"); // Must match the phone breakpoint in the stylesheets.
 
 export class Stage {
-  /** @type {number[]} The indexes of the rows that match the filters. */
-  matching = [];
-  /** @type {number[]} The matching rows without the rooms, which only the floor plan shows. */
-  deskRows = [];
   pages = 1;
   isUnfolded = false;
   isScrolledTo = false; // The desks have reached the upper part of the window.
@@ -43,13 +42,24 @@ export class Stage {
   /** @type {any} The timeline, or null until it is first shown. */
   grid = null;
 
-  constructor(screen) {
-    this.screen = screen;
-    this.plan = new Plan((row) => screen.selection.pressSeat(row));
+  /**
+   * @param {import("./state.js").BookState} state
+   * @param {{ confirm: () => void, focusButton: () => void, meet: (row: number) => void }} handlers
+   */
+  constructor(state, handlers) {
+    this.state = state;
+    this.handlers = handlers;
+    this.time = new TimeChoice((hours, tapped) => state.setHours(hours, tapped), {
+      counts: "desks",
+      offersFull: true,
+    });
+    this.time.node.hidden = true;
+    this.filters = new Filters(() => state.filter(this.filters.test()));
+    this.plan = new Plan((row) => this.pressSeat(row));
     this.list = new DeskList((row, byKey) => {
-      screen.selection.pressSeat(row);
+      this.pressSeat(row);
       // Move keyboard focus to the confirm button, which would otherwise be one Tab press per desk away.
-      if (byKey && screen.selection.cells) screen.bar.focusButton();
+      if (byKey && state.cells) handlers.focusButton();
     });
     /** @type {any} The current view: either the desk list or the timeline. */
     this.view = this.list;
@@ -60,14 +70,55 @@ export class Stage {
       this.tab("grid", "list", ""),
     );
     this.count = el("span", { class: "book-count", role: "status" });
-    this.notice = el("p", { class: "book-notice", role: "status" });
+    const { search, button: fold, node: panel } = this.filters;
+    this.tools = el("div", { class: "book-tools", hidden: true }, this.count, search, fold, this.tabs, panel);
     this.nothing = el("div", { hidden: true });
     this.map = el("div", { class: "book-map" }, this.plan.node);
     this.more = button("", () => this.showMore(), "book-more");
-    const jump = () => (this.isScrolledTo ? scrollTo(0, 0) : screen.tools.scrollIntoView({ block: "start" }));
+    const jump = () => (this.isScrolledTo ? scrollTo(0, 0) : this.tools.scrollIntoView({ block: "start" }));
     this.jump = button("", jump, "book-jump");
     this.desks = el("div", { class: "book-desks" });
     this.node = el("div", { class: "book-stage", hidden: true }, this.map, this.desks);
+    this.nodes = [this.time.node, this.tools, this.nothing, this.node];
+  }
+
+  /** Handle a tap on a seat. A room that the user does not hold is booked as a meeting. */
+  pressSeat(row) {
+    const { day, hours, isFrozen } = this.state;
+    if (isDesk(day, row) || day.has(row, hours.first, hours.last, "mine")) this.state.pressSeat(row);
+    else if (!isFrozen) this.handlers.meet(row);
+  }
+
+  /** @param {import("./state.js").Change} change */
+  draw({ cause, cells: changed }) {
+    const { cells, date, day, offer } = this.state;
+    if (!day) return;
+    for (const node of [this.time.node, this.node, this.nothing, this.count])
+      setOutdated(node, day.date !== date);
+    if (cause === "day") this.drawDay();
+    else {
+      this.redraw(changed, cause === "event");
+      const isUnlisted =
+        cells && !this.view.shown.includes(cells.row) && this.listedRows().includes(cells.row);
+      const hasNewList = cause === "hours" || cause === "filter" || (this.node.hidden && cause !== "read");
+      if (hasNewList || isUnlisted) this.filter();
+      else this.update();
+    }
+    this.showSending(offer.mode === "pending" ? cells : null);
+  }
+
+  drawDay() {
+    const { day, hours } = this.state;
+    const hasChoice = hours && day.rows.some(({ seat }) => !seat.capacity);
+    this.time.node.hidden = !hasChoice;
+    this.tools.hidden = !hasChoice;
+    this.sending = null;
+    this.render();
+    this.filters.draw(day.space, day.rows.length);
+  }
+
+  setBusy(isBusy) {
+    this.node.ariaBusy = isBusy ? "true" : null;
   }
 
   /** Start adapting the layout to window size changes, and return a function that stops doing so. */
@@ -85,7 +136,7 @@ export class Stage {
     };
     const sight = new IntersectionObserver(onScroll, { rootMargin: "0px 0px -62%" });
     sight.observe(this.node);
-    const render = () => this.screen.day && this.render();
+    const render = () => this.state.day && this.render();
     PHONE.addEventListener("change", render);
     return () => {
       size.disconnect();
@@ -112,8 +163,8 @@ export class Stage {
    * After the first `render`, reveal the controls, the plan, the desks and the bar in separate tasks. Laying them out
    * together would block a phone for 100 ms. Each part appears below or beside the previous one, so nothing shifts.
    */
-  async unfold() {
-    const parts = [this.node, this.desks, this.screen.bar.node];
+  async unfold(barNode) {
+    const parts = [this.node, this.desks, barNode];
     for (const part of parts) part.classList.add("book-waits");
     for (const part of [null, ...parts]) {
       await nextTask();
@@ -126,13 +177,10 @@ export class Stage {
 
   /** Open a new plan on the user's area: her desk of that day, her usual desk, or else a free desk. */
   openPlan() {
-    const { day, selection, week } = this.screen;
+    const { cells, day, deskRows, habits } = this.state;
     if (!this.plan.isFresh || this.map.hidden) return;
     const own = day.rows.findIndex(({ seat, states }) => !seat.capacity && states.includes("mine"));
-    this.plan.openOn(
-      [selection.cells?.row, own, day.rowOf.get(week?.data?.usual_seat_id), ...this.deskRows],
-      PHONE.matches,
-    );
+    this.plan.openOn([cells?.row, own, day.rowOf.get(habits.usualSeatId), ...deskRows], PHONE.matches);
   }
 
   layOutPlan(day) {
@@ -142,12 +190,12 @@ export class Stage {
 
   /** Render the day as a floor plan, a timeline or a list, depending on the space, the device and the user's preference. */
   render() {
-    const { day, selection } = this.screen;
+    const { day, hours } = this.state;
     this.layOutPlan(day);
-    const hasPlan = Boolean(selection.hours) && this.plan.width > 0;
+    const hasPlan = Boolean(hours) && this.plan.width > 0;
     const layout = hasPlan && localStorage.getItem(LAYOUT) !== "grid" ? "plan" : "grid";
-    const wantsGrid = layout === "grid" && !PHONE.matches && Boolean(selection.hours);
-    if (wantsGrid) this.grid ??= new Grid(selection);
+    const wantsGrid = layout === "grid" && !PHONE.matches && Boolean(hours);
+    if (wantsGrid) this.grid ??= new Grid(this.state, this.handlers.confirm);
     this.map.hidden = layout !== "plan";
     this.view = (wantsGrid && this.grid) || this.list;
     this.view.render(day);
@@ -181,25 +229,17 @@ export class Stage {
 
   /** Show the desks that match the filters. The list is sorted only here, so live updates never reorder desks. */
   filter() {
-    const { day, filters, selection } = this.screen;
-    if (!day) return; // The day is still loading.
-    const { hours, cells } = selection;
-    const wants = filters.test();
-    this.matching = day.rows.flatMap(({ seat }, row) => (wants(seat) ? [row] : []));
-    this.deskRows = this.matching.filter((row) => !day.rows[row].seat.capacity);
-    this.node.hidden = !hours || !this.deskRows.length;
+    const { cells, deskRows, hours } = this.state;
+    this.node.hidden = !hours || !deskRows.length;
     this.nothing.hidden = !this.node.hidden;
     if (this.node.hidden) fill(this.nothing, this.whyNothing());
-    if (!hours) {
-      setText(this.notice, "");
-      return;
-    }
+    if (!hours) return;
     const listed = this.listedRows();
     const rows =
       this.view === this.list
         ? this.list.best(listed, hours, this.pages * LIST_PAGE)
         : listed.slice(0, this.pages * GRID_PAGE);
-    if (listed.includes(cells?.row) && !rows.includes(cells.row)) rows.unshift(cells.row);
+    if (cells && listed.includes(cells.row) && !rows.includes(cells.row)) rows.unshift(cells.row);
     this.view.show(rows, hours);
     this.more.hidden = rows.length >= listed.length;
     setText(this.more, translate("book.more-seats", { count: listed.length - rows.length }));
@@ -208,9 +248,9 @@ export class Stage {
 
   /** Return the rows of the list or the timeline. Below a phone's plan, they are the desks that it lacks, or a search's results. */
   listedRows() {
-    const { day, filters } = this.screen;
-    const repeatsPlan = PHONE.matches && !this.map.hidden && !filters.search.value;
-    return repeatsPlan ? this.deskRows.filter((row) => !isPlaced(day.rows[row].seat)) : this.deskRows;
+    const { day, deskRows } = this.state;
+    const repeatsPlan = PHONE.matches && !this.map.hidden && !this.filters.search.value;
+    return repeatsPlan ? deskRows.filter((row) => !isPlaced(day.rows[row].seat)) : deskRows;
   }
 
   /** Label the action bar's button that leads a phone down to the desks, or back up to the time control. */
@@ -221,21 +261,22 @@ export class Stage {
   }
 
   whyNothing() {
-    const { day, filters, selection } = this.screen;
-    const showAll = () => {
-      filters.search.value = "";
-      filters.wanted.clear();
-      filters.draw(day.space, day.rows.length);
-      selection.filtersChanged();
-    };
-    if (!day.rows.some(({ seat }) => !seat.capacity)) {
+    const { day, offer } = this.state;
+    if (offer.mode !== "none" || offer.reason === "loading") return null;
+    if (offer.reason === "no-desks") {
       const rooms = day.rows.length > 0 && linkButton(translate("rooms.nav"), hash("rooms"), "main");
       return empty(translate("book.no-desks"), rooms);
     }
-    if (selection.hours) return empty(translate("book.no-seats"), button(translate("book.clear"), showAll));
+    if (offer.reason === "no-match") {
+      const showAll = () => this.filters.showAll(day.space, day.rows.length);
+      return empty(translate("book.no-seats"), button(translate("book.clear"), showAll));
+    }
     const nextDate = firstOpen(day.space, daysAfter(day.date, 1));
-    const next = button(translate("book.next-open"), () => this.screen.visit(nextDate));
-    return empty(day.slots.length ? translate("book.day-over") : closedText(day.space, day.date), next);
+    const next = button(translate("book.next-open"), () => this.state.visit(nextDate));
+    return empty(
+      offer.reason === "closed" ? closedText(day.space, day.date) : translate("book.day-over"),
+      next,
+    );
   }
 
   showMore() {
@@ -246,33 +287,30 @@ export class Stage {
       find(this.list.node, `:scope > :nth-child(${shown + 1})`)?.focus({ preventScroll: true });
   }
 
-  /** Update the time control, the selection highlight, the notice, the count of free desks and the floor plan. */
+  /** Update the time control, the selection highlight, the count of free desks and the floor plan. */
   update() {
-    const { day, selection, time } = this.screen;
-    const { hours, cells } = selection;
+    const { cells, day, deskRows: desks, hours, matchingRows, whomLater } = this.state;
     if (!hours) return;
-    const desks = this.deskRows;
     const freeDesks = (first, last) => desks.filter((row) => day.isVacant(row, first, last));
-    time.draw({
+    this.time.draw({
       day,
       hours,
-      ...(this.screen.week?.whom ? {} : day.limits()),
+      ...(whomLater ? {} : day.limits()),
       countFree: (first, last) => freeDesks(first, last).length,
     });
     this.view.select(cells, hours);
-    setText(this.notice, noticeText(this.screen));
     const free = freeDesks(hours.first, hours.last);
     const count = translate("book.free-of", { free: free.length, count: desks.length });
     setText(this.count, desks.length ? count + passNote(day, free) : "");
     if (this.map.hidden) return;
-    const matching = new Set(this.matching);
+    const matching = new Set(matchingRows);
     this.plan.draw(hours, cells?.row ?? null, (row) => matching.has(row));
   }
 
   /** Redraw the given cells, each a [row, column] pair, and highlight them if `lit` is true. */
   redraw(cells, lit = false) {
     if (!cells.length) return;
-    const { day } = this.screen;
+    const { day } = this.state;
     // A cell with a request in flight keeps its pending style until it is no longer free.
     const isSending = ([row, column]) =>
       this.sending && covers(this.sending, row, column) && day.isVacant(row, column, column);
@@ -280,11 +318,11 @@ export class Stage {
       cells.filter((cell) => !isSending(cell)),
       lit,
     );
-    this.update();
   }
 
   /** Mark cells as having a booking request in flight. Pass null to clear the mark once the response has arrived. */
   showSending(cells) {
+    if (Boolean(cells) === Boolean(this.sending)) return;
     const marked = cells ?? this.sending;
     this.sending = cells;
     if (this.view === this.grid && marked) this.grid.paint(marked, cells && "booking");
@@ -299,15 +337,4 @@ export class Stage {
   focus() {
     this.view.focus();
   }
-}
-
-/** Return the reason why the selected hours cannot be booked, or "". The action bar speaks for a chosen desk. */
-function noticeText(screen) {
-  const { bar, day, feed, selection } = screen;
-  const { first, last } = selection.hours;
-  const refusal = !["done", "choice", "full"].includes(bar.mode) && day.refusal(first, last);
-  if (!refusal) return "";
-  const [own] = feed.ownDuring(first, last);
-  const isSeated = own && refusal.code === "seated-elsewhere";
-  return isSeated ? translate("book.besides", { what: screen.what(own, true) }) : reasonOf(refusal);
 }

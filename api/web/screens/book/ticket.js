@@ -5,61 +5,47 @@ import { translate } from "../../lib/i18n.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
 import { api, bookingPath } from "../../lib/requests.js";
 import { bookedSeat, isLive, spaceOf } from "../../lib/spaces.js";
-import { dateOf, foreignZone, hoursName, timeName } from "../../lib/time.js";
-import { busy } from "../../lib/ui.js";
+import { foreignZone, hoursName, timeName } from "../../lib/time.js";
+import { button } from "../../lib/ui.js";
 import { mayCancel, mayMoveBack, termsOf } from "../mine/terms.js";
-import { featuresOf } from "./labels.js";
-import { actionsOf, cancel, forOther, moveBack } from "./own_booking.js";
+import { featuresOf, whatOf } from "./labels.js";
+import { actionsOf, cancel, moveBack } from "./own_booking.js";
 import { Plan } from "./plan.js";
+import { whenOf } from "./sentences.js";
 
 const logIndexOf = ({ revision }) => Number(revision.split(".")[0]);
 
-/** Show a booking that was just made. After a move, `moved` is its previous state. `isHere` means that it began at once. */
-export function showTicket(screen, booking, { moved = /** @type {any} */ (null), isHere = false } = {}) {
-  const { bar, selection } = screen;
+/** Build the ticket. After a move, `moved` is the booking's previous state. `isHere` means that it began at once. */
+export function ticketView({ booking, moved, isHere }, context) {
+  const { close, member, state } = context;
   const space = spaceOf(booking.space_id);
   const seat = space.seats.find(({ id }) => id === booking.seat_id);
   const zone = foreignZone(space.timezone, booking.starts_at);
-  const next = nextStep(bar, booking, isHere);
+  const next = nextStep(state, booking, isHere);
   const heading = headingOf(booking, moved);
   const features = seat && featuresOf(space, seat);
-  bar.show(
-    "done",
-    el("header", {}, heading, actionsOf(screen, booking, "⋯")),
-    fact("calendar", bar.when(booking), [zone, forOther(screen, booking), ...termsOf(booking)]),
+  const when = whenOf(space, booking);
+  const nodes = [
+    el("header", {}, heading, actionsOf(context, booking, "⋯")),
+    fact("calendar", when, [zone, member.forOther(booking), ...termsOf(booking)]),
     fact("map", space.name, [space.address, space.contact]),
     features && fact("seat", features, [seat.floor]),
     next && el("p", { class: booking.check_in_by ? "warn" : "quiet" }, withTimes(next)),
-    planOf(screen.day, booking),
-    el(
-      "footer",
-      {},
-      wayBack(screen, booking, moved),
-      bar.button("book.finish", () => selection.startOver(), "main"),
-    ),
-  );
-  bar.refresh = () => busy(null, () => followBooking(screen, booking));
-  bar.showMessage([heading.textContent, bar.when(booking), space.name, next].filter(Boolean).join(". "));
-  bar.read();
-  scrollTo(0, 0);
+    planOf(state.day, booking),
+    el("footer", {}, wayBack(context, booking, moved), button(translate("book.finish"), close, "main")),
+  ];
+  return { nodes, spoken: [heading.textContent, when, space.name, next].filter(Boolean).join(". ") };
 }
 
-/** Redraw or close the ticket if its booking has changed elsewhere, for example by an approval. */
-async function followBooking(screen, shown) {
-  const { bar, day, feed, selection } = screen;
-  if (forOther(screen, shown) || day.index <= logIndexOf(shown)) return;
-  const { refresh } = bar;
-  const current = feed.bookings.get(shown.id) ?? (await api.get(bookingPath(shown.id)));
-  const isClosed = screen.gone || bar.refresh !== refresh;
-  if (isClosed) return;
-  if (!isLive(current)) selection.startOver();
-  else if (current.revision !== shown.revision) {
-    if (!day.cells(current)) await screen.visit(dateOf(current.starts_at));
-    if (screen.gone) return;
-    selection.dismiss();
-    screen.finish();
-    showTicket(screen, current);
-  }
+/** Update or close the ticket if its booking has changed elsewhere, for example by an approval. */
+export async function followTicket(state, member) {
+  const { bookings, day, offer } = state;
+  const shown = offer.booking;
+  if (offer.mode !== "done" || member.forOther(shown) || day.index <= logIndexOf(shown)) return;
+  const current = bookings.find(({ id }) => id === shown.id) ?? (await api.get(bookingPath(shown.id)));
+  if (state.offer !== offer) return;
+  if (!isLive(current)) state.dismiss();
+  else if (current.revision !== shown.revision) state.updateTicket(current);
 }
 
 function headingOf(booking, moved) {
@@ -82,8 +68,9 @@ function fact(drawing, text, details) {
 }
 
 /** Say what happens next, or return "". */
-function nextStep(bar, booking, isHere) {
-  if (booking.approved_place) return translate("mine.ifDeclined", { what: bar.what(booking.approved_place) });
+function nextStep(state, booking, isHere) {
+  if (booking.approved_place)
+    return translate("mine.ifDeclined", { what: whatOf(state, booking.approved_place) });
   if (booking.status === "requested") return translate("book.asked-hint");
   if (booking.check_in_by) return translate("book.check-in-by", { time: timeName(booking.check_in_by) });
   return isHere ? translate("mine.checkInDone") : "";
@@ -99,9 +86,10 @@ function planOf(day, booking) {
   return el("div", { class: "ticket-plan", inert: true }, plan.view.node);
 }
 
-function wayBack(screen, booking, moved) {
-  const { bar } = screen;
+function wayBack(context, booking, moved) {
   if (moved)
-    return mayMoveBack(booking, moved) && bar.button("ui.undo", () => moveBack(screen, booking, moved), "");
-  return mayCancel(booking) && bar.button("book.cancel", () => cancel(screen, booking), "danger");
+    return (
+      mayMoveBack(booking, moved) && button(translate("ui.undo"), () => moveBack(context, booking, moved), "")
+    );
+  return mayCancel(booking) && button(translate("book.cancel"), () => cancel(context, booking), "danger");
 }

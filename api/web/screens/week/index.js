@@ -190,6 +190,13 @@ export class Week {
     return hash("book", { space: this.spaceId, date, for: this.whom || null });
   }
 
+  /** Open days in the booking screen beside the week, and mark the date of its `state`. */
+  followDay(state) {
+    this.openDay = (date) => state.visit(date);
+    this.mark(state.date);
+    state.onChange(({ cause }) => cause === "date" && this.mark(state.date));
+  }
+
   /** Mark the day whose plan is beside the week. */
   mark(date = this.marked) {
     this.marked = date;

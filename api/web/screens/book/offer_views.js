@@ -1,0 +1,212 @@
+// The action bar's views of a desk on offer, of full hours, and of a request without an answer.
+
+import { el, fill } from "../../lib/dom.js";
+import { translate } from "../../lib/i18n.js";
+import { go } from "../../lib/route.js";
+import { dateOf, hoursName } from "../../lib/time.js";
+import { busy, button } from "../../lib/ui.js";
+import { mayMove } from "../mine/terms.js";
+import { costLine, waitlistCostText } from "../passes/cost.js";
+import { closeButton, noteLine, noteTexts, title } from "./bar_parts.js";
+import { otherSpaces } from "./finder.js";
+import { featuresOf, whatOf } from "./labels.js";
+import { repeatChoice } from "./repeat.js";
+import { summaryOf, whenOf } from "./sentences.js";
+import { passNeededText, termsText } from "./terms.js";
+
+/**
+ * @import { Context, View } from "./bar_parts.js"
+ * @import { DeskOffer, FullOffer, Hours, Place, Verdict } from "./offer.js"
+ * @import { OpenRequest } from "./state.js"
+ */
+
+/** @type {(key: string, buttons: Node[]) => any} */
+const captioned = (key, buttons) =>
+  buttons.length > 0 && [el("small", { class: "quiet", text: translate(key) }), buttons];
+
+/** @param {Place} place */
+function confirmKey(place) {
+  if (passNeededText(place)) return "book.continue";
+  return place.here ? "book.sit-now" : "book.confirm";
+}
+
+/** @type {View<DeskOffer>} */
+export function deskView(offer, context) {
+  const { actions, member, stage, state } = context;
+  const { cells, isRefused, place } = offer;
+  const { day, space } = state;
+  const hasOptions = member && !place.here;
+  const again = hasOptions ? repeatChoice(space, dateOf(place.starts_at), state.repeat) : null;
+  if (again) again.button.disabled = isRefused;
+  const submit = () => (again?.isValid() ?? true) && actions.confirm(place);
+  const confirm = button(translate(confirmKey(place)), submit, "main", { disabled: isRefused });
+
+  const onCost = (price) => {
+    confirm.disabled = price?.affordable === false;
+  };
+  const cost = isRefused ? null : costLine(space.id, { onCost });
+  const { seat_id, starts_at, slots } = place;
+  const readCost = () =>
+    cost?.update({ seat_id, starts_at, slots, user_id: state.whom }, Boolean(state.repeat));
+  again?.panel.addEventListener("change", () => {
+    state.setRepeat(again.read());
+    readCost();
+  });
+  readCost();
+
+  const what = whatOf(state, place);
+  const terms = isRefused ? "" : termsText(place);
+  const notes = [...warnings(offer, place, context), ...(terms ? [noteLine(terms)] : [])];
+  const extras = [again?.button, member?.preferences?.star(place)].filter(Boolean);
+  const hasTeam = member?.week.hasTeam;
+  return {
+    nodes: [
+      title(what, featuresOf(space, day.rows[cells.row].seat), `${whenOf(space, place)} · ${space.name}`),
+      again?.panel,
+      stage.jump,
+      hasTeam && extras,
+      hasOptions && ownerChoice(context),
+      confirm,
+      notes,
+      moveButton(offer, context),
+      cost?.node,
+      neighbour(context),
+    ],
+    folded: hasTeam ? [] : extras,
+    spoken: [translate("book.chosen", { what }), ...notes.map((line) => line.textContent)].join(". "),
+  };
+}
+
+/**
+ * Build the lines of the offer's notes, and of the pass that a visitor needs.
+ * @type {(offer: Verdict, place: Place, context: Context) => HTMLElement[]}
+ */
+const warnings = ({ notes }, place, context) =>
+  [...noteTexts(notes, context), passNeededText(place)].filter(Boolean).map((text) => noteLine(text, "warn"));
+
+/**
+ * Build the button that moves the user's overlapping booking to the chosen hours, if its deadline allows that.
+ * @type {(offer: Verdict, context: Context) => HTMLElement | null}
+ */
+function moveButton({ move }, { actions }) {
+  if (!move || !mayMove(move.booking, move.place)) return null;
+  const { booking, place } = move;
+  const text =
+    place.seat_id === booking.seat_id
+      ? translate("book.move-hours", { hours: hoursName(place.starts_at, place.ends_at) })
+      : translate("book.move-here");
+  return el(
+    "div",
+    { class: "book-options book-move" },
+    button(text, () => actions.confirm(place, booking)),
+  );
+}
+
+/**
+ * Build a deputy's dropdown of the people for whom she may book.
+ * @param {Context} context
+ */
+function ownerChoice({ member, state }) {
+  const select = member?.preferences?.forWhom(state.whomLater);
+  select?.addEventListener("change", () => state.setWhom(select.value));
+  return select;
+}
+
+/**
+ * Build the button to sit near the colleague whose desk the user has tapped, or return null.
+ * @param {Context} context
+ */
+function neighbour({ member, state: { choice, day, hours, pickedRow } }) {
+  const name = day.personAt(pickedRow, hours.first, hours.last);
+  const near = name && member?.company?.nearButton(choice.seatIn(day.space), name);
+  return near ? el("div", { class: "book-options" }, near) : null;
+}
+
+/** @type {View<OpenRequest>} */
+export function pendingView({ place, isLate }, { state }) {
+  const spoken = translate(!navigator.onLine ? "book.offline" : isLate ? "book.late" : "book.pending");
+  const spinner = el("span", { class: "book-spin", "aria-hidden": "true" });
+  return { nodes: [title(whatOf(state, place), spoken), spinner], spoken };
+}
+
+/** @type {View<OpenRequest>} */
+export function unknownView({ place, moving }, { actions, state }) {
+  const spoken = translate("book.unknown");
+  const again = button(translate("book.again"), () => actions.carryOut(place, moving), "main");
+  return { nodes: [title(spoken, whatOf(state, place)), again], spoken };
+}
+
+/**
+ * Say that no desk is free, and offer other hours, other spaces at her hours, and the waitlist.
+ * @type {View<FullOffer>}
+ */
+export function fullView(offer, context) {
+  const { state } = context;
+  const { day, time } = state;
+  const spoken = translate("book.none");
+  const heading = title(spoken, summaryOf(time));
+  if (offer.isFolded) return { nodes: [heading], spoken };
+  /** @param {Hours} hours */
+  const hoursButton = (hours) =>
+    button(hoursName(day.slots[hours.first].starts_at, day.slots[hours.last].ends_at), () =>
+      state.choose(hours),
+    );
+  const nodes = [
+    heading,
+    closeButton(context),
+    warnings(offer, time, context),
+    moveButton(offer, context),
+    el("div", { class: "book-options" }, captioned("book.free-here", offer.otherHours.map(hoursButton))),
+    spaceButtons(context),
+    !offer.isRefused && waitButtons(context),
+  ];
+  return { nodes, spoken };
+}
+
+/**
+ * Build the row of the other spaces that have a desk at her hours, which fills once they have been read.
+ * @param {Context} context
+ */
+function spaceButtons({ holdTaps, member, stage, state }) {
+  const { choice, time } = state;
+  choice.setPlace(time);
+  const hours = ` · ${hoursName(time.starts_at, time.ends_at)}`;
+  const spaceButton = ({ id, name }) =>
+    button([name, el("span", { class: "unseen", text: hours })], () =>
+      go("book", { ...choice.parameters, space: id, for: member?.week.whom || null }),
+    );
+  const row = el("div", { class: "book-options" });
+  busy(null, async () => {
+    const buttons = (await otherSpaces(state, stage.filters.having())).map(spaceButton);
+    fill(row, captioned("book.free-elsewhere", buttons));
+    if (buttons.length && row.isConnected) holdTaps(); // They push the other buttons up.
+  });
+  return row;
+}
+
+/**
+ * Build the buttons that join the waitlist, and their cost.
+ * @param {Context} context
+ */
+function waitButtons(context) {
+  const { actions, stage, state } = context;
+  const { choice, day, space, time } = state;
+  // Skip the slot in progress, because the waitlist rejects slots that have started.
+  const later = time.here
+    ? { ...time, starts_at: day.slots[day.running].ends_at, slots: time.slots - 1 }
+    : time;
+  if (later.slots === 0) return null;
+  /** @param {string | null} seatId */
+  const wait = (seatId) => actions.join({ ...later, seat_id: seatId, having: stage.filters.having() });
+  const pickedId = choice.seatIn(space);
+  const what = stage.filters.describe(space);
+  const cost = waitlistCostText({ ...time, seat_id: pickedId });
+  return el(
+    "div",
+    { class: "book-options" },
+    ownerChoice(context),
+    Boolean(pickedId) && button(translate("book.wait-seat"), () => wait(pickedId), "quiet"),
+    button(translate(what ? "book.wait-with" : "book.wait-any", { what }), () => wait(null), "quiet"),
+    cost && el("small", { text: cost }),
+  );
+}
