@@ -132,6 +132,16 @@ async def test_seat_page_books_a_later_time_and_offers_no_taken_start(node, open
     assert await stored(node, alice) == [("A1", "2026-11-22T18:00", "20:00")]
 
 
+async def test_seat_page_warns_of_a_second_desk_beside_her_running_one(node, open_page):
+    await booked(node, await node.user(), "A2", "2026-11-22", 16, 2)
+    node.replica.advance(70 * 60)
+    page = await own_screen(node, open_page, "door?space=hq&seat=A1", device="phone")
+    warning = page.get_by_text("You already have Desk A2 · 16:00–18:00. This would be a second desk.")
+    await expect(warning).to_be_visible()
+    await start_chip(page, "18:00").check()
+    await expect(warning).to_be_hidden()
+
+
 async def test_visitors_hours_survive_her_login(node, open_page):
     await node.register("alice")
     page = await at_home(node, open_page, "hq", MONDAY, device="phone")

@@ -5,8 +5,7 @@ import { translate } from "../../lib/i18n.js";
 import { seatName } from "../../lib/spaces.js";
 import { dayName } from "../../lib/time.js";
 import { iconButton } from "../../lib/ui.js";
-import { whatOf } from "./labels.js";
-import { elsewhereText, otherHoursText, reasonOf, unavailableText } from "./sentences.js";
+import { elsewhereText, otherHoursText, ownDeskText, reasonOf, unavailableText } from "./sentences.js";
 
 /**
  * @typedef {object} Context what a view reads and calls
@@ -72,11 +71,8 @@ function noteText(note, { member, state }) {
       return reasonOf(note.refusal);
     case "elsewhere":
       return elsewhereText(note.booking);
-    case "own-desk": {
-      const { booking, row, first, last } = note.own;
-      const what = whatOf(state, booking ?? day.place(row, first, last), true);
-      return translate(note.isSecond ? "book.second-desk" : "book.besides", { what });
-    }
+    case "own-desk":
+      return ownDeskText(day, note.own, note.isSecond);
     case "other-desk": {
       const reason = note.isLost
         ? translate("book.taken", { seat: seatName(space.id, note.wantedId) })

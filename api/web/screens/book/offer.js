@@ -106,9 +106,9 @@ export function ownSeats(day, bookings, { first, last }) {
 
 /**
  * Return the desks at which the user herself sits during her hours, unless she books for another person.
- * @param {Situation} situation
+ * @param {Pick<Situation, "bookings" | "day" | "hours"> & { whom?: string }} situation
  */
-function ownDesksOf({ bookings, day, hours, whom }) {
+export function ownDesksOf({ bookings, day, hours, whom }) {
   if (whom) return [];
   return ownSeats(day, bookings, hours).filter(({ row, booking }) => isDesk(day, row) && !booking?.guest);
 }

@@ -6,6 +6,7 @@ import { inZone, seatName, spaceName, spaceOf } from "../../lib/spaces.js";
 import { dateOf, durationName, foreignZone, localText, spanName, timeName } from "../../lib/time.js";
 import { refusalText } from "../../lib/ui.js";
 import { hoursOn, specialDay } from "./day.js";
+import { placeOf } from "./labels.js";
 
 /** Return a booking's day and duration as text, such as "Tuesday, 24 November · 2 h". */
 export function whenOf(space, { starts_at: from, ends_at: to }, dayOnly = false) {
@@ -35,6 +36,12 @@ export function summaryOf(place) {
   const seat = place.seat_id && seatName(space.id, place.seat_id);
   const hours = spanName(place.starts_at, place.ends_at, space.timezone);
   return [seat, whenOf(space, place, true), hours, space.name].filter(Boolean).join(" · ");
+}
+
+/** Name a desk that the user has on this day. `isSecond` adds that she is about to book another beside it. */
+export function ownDeskText(day, own, isSecond) {
+  const what = placeOf(day.space, day.date, own.booking ?? day.place(own.row, own.first, own.last), true);
+  return translate(isSecond ? "book.second-desk" : "book.besides", { what });
 }
 
 /** Say that the user has this booking in another space. */

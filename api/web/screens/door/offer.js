@@ -6,8 +6,9 @@ import { translate } from "../../lib/i18n.js";
 import { api } from "../../lib/requests.js";
 import { endName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
+import { ownDesksOf } from "../book/offer.js";
 import { wish } from "../book/requests.js";
-import { obstacleText } from "../book/sentences.js";
+import { obstacleText, ownDeskText } from "../book/sentences.js";
 import { summaryLines } from "../book/summary.js";
 import { confirmIfFinal } from "../book/terms.js";
 import { TimeChoice } from "../book/time_choice.js";
@@ -21,7 +22,10 @@ export class SeatOffer {
   day = null;
   /** @type {any} The slots to book as {first, last}, or null if the day has none left. */
   hours = null;
+  /** @type {any[]} The user's live bookings. */
+  bookings = [];
   isTimeChosen = false;
+  warning = el("p", { class: "warn", role: "status" });
 
   /** `reload` is called after a request to book. */
   constructor(space, seat, reload) {
@@ -39,7 +43,7 @@ export class SeatOffer {
       },
     });
     this.summary = summaryLines(this.cost);
-    this.node = el("div", { class: "stack" }, this.time.node, this.summary.node, this.button);
+    this.node = el("div", { class: "stack" }, this.time.node, this.summary.node, this.warning, this.button);
   }
 
   get row() {
@@ -53,9 +57,10 @@ export class SeatOffer {
   isFree = (first, last) => this.day.over(this.row, first, last) === "free";
 
   /** Show a newly read day. Return whether it has any time left. */
-  show(day) {
+  show(day, bookings) {
     const kept = this.isTimeChosen && this.hours && day.sameHours(this.day, this.hours);
     this.day = day;
+    this.bookings = bookings;
     this.hours = kept || this.hourFromNow() || day.firstFreeHours(this.isFree, this.row);
     if (this.hours) this.draw();
     return Boolean(this.hours);
@@ -81,6 +86,9 @@ export class SeatOffer {
     });
     const obstacle = obstacleText(day, { row, ...hours });
     this.summary.show(place, obstacle);
+    const ownDesks = obstacle || this.seat.capacity ? [] : ownDesksOf(this);
+    this.warning.textContent = ownDesks.map((own) => ownDeskText(day, own, true)).join(" ");
+    this.warning.hidden = !ownDesks.length;
     this.button.disabled = Boolean(obstacle);
     this.button.dataset.state = day.over(row, hours.first, hours.last);
     this.button.textContent = place.here
