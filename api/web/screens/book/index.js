@@ -76,9 +76,9 @@ function keepChoice({ choice, isBooked, space }, member) {
 
 /**
  * Build the day's parts in `container`. The head appears at once, and the rest together when the day has loaded, to avoid
- * layout shifts. `member` is null for a visitor. Return the feed, and the functions that stop the parts.
+ * layout shifts. `member` is null for a visitor. Once all is drawn, resolve with the functions that stop the parts.
  */
-function mount(container, state, head, member) {
+async function mount(container, state, head, member) {
   const stage = new Stage(state, {
     confirm: () => bar.pressButton(),
     focusButton: () => bar.focusButton(),
@@ -101,14 +101,18 @@ function mount(container, state, head, member) {
     stage.draw(change);
     if (change.cause === "date") busy(null, () => feed.load());
   });
+  let unfolding;
   feed.onLoad((isFirst) => {
     if (!isFirst) return;
     actions.goOn();
-    stage.unfold(bar.node);
+    unfolding = stage.unfold(bar.node);
   });
   member?.attach({ state, node, head, feed, stage, bar });
   const stopRetries = onConnection((connection) => actions.connectionChanged(connection));
-  return { feed, stops: [() => state.close(), feed.start(), stage.start(), bar.start(), stopRetries] };
+  const stops = [() => state.close(), feed.start(), stage.start(), bar.start(), stopRetries];
+  await busy(null, () => feed.load());
+  await unfolding;
+  return stops;
 }
 
 async function show(container, parameters) {
@@ -135,8 +139,7 @@ async function show(container, parameters) {
   member?.offerOtherWeeks(state);
   const hasDate = date === parameters.date || unfinishedBooking();
   if (!hasDate && member?.showWeekAlone(container, state)) return member.stop;
-  const { feed, stops } = mount(container, state, head, member);
-  await busy(null, () => feed.load());
+  const stops = await mount(container, state, head, member);
   return () => {
     for (const stop of stops) stop();
     member?.stop();
