@@ -1,0 +1,25 @@
+"""Tests of the commands with which staff end a running booking. `tests/api/test_no_shows.py` tests their charges."""
+
+import pytest
+
+from deskraft.statemachine.booking.front_desk.model import FreeSeat, MarkNoShow
+from deskraft.statemachine.record import CELL_MS
+from scripts.tools.model.builders import HOUR
+from scripts.tools.model.snapshot_roundtrip import differences
+from tests.statemachine.support.decision import TEN, Office
+from tests.statemachine.support.undo import restore, send, upgraded
+
+
+@pytest.mark.parametrize(
+    ("command", "status"), [(MarkNoShow("b1"), "released"), (FreeSeat("b1"), "cancelled")]
+)
+def test_ended_booking_gives_its_time_to_the_waitlist_and_cannot_return(command, status):
+    office = upgraded(Office())
+    office.booked(slots=3)
+    office.wait("w1", office.booking("b2", "A1", TEN + HOUR, 1), "bob")
+    assert send(office, command, "bob") == "booking-not-begun"
+    office.now_ms = (TEN + HOUR // 2) * CELL_MS
+    assert [send(office, command, user) for user in ("ann", "bob", "bob")] == ["forbidden", "ok", "ok"]
+    assert (office.get().status, office.get("b2").status) == (status, "confirmed")
+    assert differences(office.state) == []
+    assert restore(office, user="bob") == "seat-taken"
