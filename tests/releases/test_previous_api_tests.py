@@ -36,11 +36,12 @@ def git(*args: str) -> str:
 
 
 def previous_release() -> tuple[str, str]:
-    """Return the version and the last commit of the newest release that the version in pyproject.toml has moved on from."""
-    for commit in git("log", "--format=%H", "-G^version = ", "--", "pyproject.toml").split():
-        version = tomllib.loads(git("show", f"{commit}^:pyproject.toml"))["project"]["version"]
+    """Return the version and the commit of the newest release that the version in pyproject.toml has moved on from."""
+    _current, *earlier = git("log", "--format=%H", "-G^version = ", "--", "pyproject.toml").split()
+    for commit in earlier:
+        version = tomllib.loads(git("show", f"{commit}:pyproject.toml"))["project"]["version"]
         if ".dev" not in version:
-            return version, f"{commit}^"
+            return version, commit
     raise LookupError("the history has no release")
 
 
