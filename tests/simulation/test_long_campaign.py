@@ -37,7 +37,7 @@ class Simulator:
 @pytest.fixture
 def simulator(tmp_path, monkeypatch):
     simulator = Simulator()
-    for name, value in {"MIN_SEEDS": 4, "MORE_SEEDS": 2, "MAX_SEEDS": 10, "LOCK": tmp_path}.items():
+    for name, value in {"MIN_SEEDS": 4, "MORE_SEEDS": 2, "MAX_SEEDS": 10, "FOLDER": tmp_path}.items():
         monkeypatch.setattr(long_campaign, name, value)
     monkeypatch.setattr(long_campaign, "lower_priority", lambda: None)
     monkeypatch.setattr(long_campaign, "run_job", simulator.run_job)
@@ -56,6 +56,7 @@ def simulator(tmp_path, monkeypatch):
 def test_campaign_needs_its_seeds_and_every_failpoint(simulator, lucky, outcome):
     simulator.lucky = lucky
     assert simulator.run_long() == outcome
+    assert records.PUBLISHED_LONG.exists() == (outcome[0] == 0)
 
 
 def test_only_a_change_to_consensus_restarts_the_campaign(simulator):

@@ -12,7 +12,6 @@ import gc
 import multiprocessing
 import os
 import secrets
-import shutil
 import signal
 import sys
 import time
@@ -308,7 +307,7 @@ def main(argv: list[str] | None = None) -> int:
         _log_progress(
             "The long campaign waits while a measurement runs, or another long campaign of this checkout"
         )
-        with locked(long_campaign.LOCK):
+        with locked(long_campaign.FOLDER):
             return _run_long(arguments)
     try:
         record = records.load(arguments.record)
@@ -321,10 +320,10 @@ def main(argv: list[str] | None = None) -> int:
 
 
 def _run_long(arguments: argparse.Namespace) -> int:
-    long_campaign.lower_priority()
-    arguments.record = records.PUBLISHED_LONG
+    arguments.record = long_campaign.FOLDER / "record.json"
     arguments.first = seed_of_release(records.release_name())
-    record = long_campaign.resumed(records.load(arguments.record), arguments.first)
+    stored = [records.load(arguments.record), records.load(records.PUBLISHED_LONG)]
+    record = long_campaign.resumed(stored, arguments.first)
     # A resumed campaign must also run its failed seeds beyond the minimum.
     least = max(
         [long_campaign.MIN_SEEDS, *(failure.seed - arguments.first + 1 for failure in record.violations)]
@@ -334,8 +333,10 @@ def _run_long(arguments: argparse.Namespace) -> int:
         if status := _run(arguments, record, long_campaign.run_between_measurements):
             return status
         if not record.failpoints_never_struck:
+            records.save(records.PUBLISHED_LONG, record)
             if record.product:  # All seeds ran on the same code, so they include the release's own campaign.
-                shutil.copyfile(arguments.record, records.PUBLISHED)
+                records.save(records.PUBLISHED, record)
+            _log_progress("The result is in docs/results; ./scripts/chaos --draw puts it into the manual")
             _log_progress(f"OK: {_totals(record)}")
             return 0
     _log_progress(f"FAILED: {record.count} seeds never triggered {', '.join(record.failpoints_never_struck)}")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import suppress
+from pathlib import Path
 
 from scripts.tools import product
 from scripts.tools.measuring import wait_for_measurements
@@ -14,31 +16,37 @@ MIN_SEEDS = 1_500  # Real faults have needed over 1,100 seeds to show.
 # The rarest failpoints are triggered about once in 400 seeds. One that this many seeds miss is probably unreachable.
 MAX_SEEDS = 4_000
 MORE_SEEDS = 100
-LOCK = (
-    product.ROOT / "build" / "long-simulation"
-)  # Two runs in one checkout would overwrite each other's record.
+FOLDER = product.ROOT / "build" / "long-simulation"  # The record stays here until the campaign is complete.
+LOWEST_PRIORITY = 19
 
 
 def lower_priority() -> None:
-    """Let this process and its children use only the processor time that other work leaves."""
+    """Let this worker process use only the processor time that other work leaves."""
+    os.nice(LOWEST_PRIORITY)
     if sys.platform == "linux":
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-    else:
-        os.nice(19)
+        # Linux may divide the time between sessions first ("autogroup" in sched(7)), so the worker needs a low session of its own.
+        if os.getsid(0) != os.getpid():
+            os.setsid()
+        with suppress(OSError):  # The kernel may lack the feature.
+            Path("/proc/self/autogroup").write_text(str(LOWEST_PRIORITY))
 
 
 def run_between_measurements(job: Job) -> Result:
-    """Run a seed once no measurement runs."""
+    """Run a seed at idle priority, once no measurement runs."""
+    lower_priority()
     wait_for_measurements()
     return run_job(job)
 
 
-def resumed(record: Record, first_seed: int) -> Record:
-    """Return the record to continue. An edit outside `product.CONSENSUS` does not start the campaign again."""
+def resumed(stored: list[Record], first_seed: int) -> Record:
+    """Return the stored record that has come furthest, or a new one. An edit outside `product.CONSENSUS` does not start the campaign again."""
     campaign_id = f"{product.digest(product.CONSENSUS)}-{first_seed}"
     simulated = product.digest(product.SIMULATED)
-    if record.long_campaign_id != campaign_id:
+    matches = [record for record in stored if record.long_campaign_id == campaign_id]
+    if not matches:
         return Record(product=simulated, long_campaign_id=campaign_id)
+    record = max(matches, key=lambda record: record.count)
     if record.product != simulated:
         record.product = ""
     return record
