@@ -103,6 +103,23 @@ async def test_ticket_shows_her_hours_left_and_asks_before_a_refund_is_lost(node
     await expect(page.locator("[data-booking]")).to_contain_text("14:00–16:00")
 
 
+async def test_book_shows_what_her_plan_has_left_for_the_chosen_date(node, open_page):
+    alice = await sell_hours(node)
+    plan = {"unit": "desk_hour", "amount": 5, "repeat": "monthly", "pays_for": "own-month"}
+    await called(
+        node, await node.admin(), "/api/v1/admin/passes", {"user_id": await id_of(node, alice), **plan}
+    )
+    await booked(node, alice, "A1", MONDAY, 9, 5)
+    page = await own_screen(node, open_page, "book?date=2026-12-21&hours=14:00-16:00", device="phone")
+    left = page.locator(".passes-left")
+    await expect(left).to_contain_text("0 h")
+    await expect(bar(page).locator(".main")).to_be_disabled()
+    await page.get_by_label("Another date").fill("2026-12-22")
+    await expect(left).to_contain_text("5 h")
+    await bar(page).locator(".main").tap()
+    await expect(left).to_contain_text("3 h")
+
+
 async def test_night_of_an_always_open_space_is_folded_and_no_start_is_cut(node, open_page):
     page = await at_home(node, open_page, "berlin", MONDAY, device="phone")
     await expect(start_chip(page, "02:00")).to_be_hidden()

@@ -72,10 +72,11 @@ export class Member {
     week.choices.append(forWhom);
   }
 
-  balance(state) {
-    const { node, stop } = balanceLine(state.space);
-    this.stops.push(stop);
-    return node;
+  /** Build the line that says what is left of her passes, for `date` if there is one. */
+  balance(space, date = "") {
+    const line = balanceLine(space, date);
+    this.stops.push(line.stop);
+    return line;
   }
 
   onWidth(listener) {
@@ -87,7 +88,7 @@ export class Member {
   showWeekAlone(container, state) {
     const { week } = this;
     if (WIDE.matches || !week.isWanted) return false;
-    container.append(this.balance(state), week.node);
+    container.append(this.balance(state.space).node, week.node);
     this.onWidth(() => go("book", { space: week.spaceId, date: state.date }));
     return true;
   }
@@ -95,7 +96,9 @@ export class Member {
   /** Add the week, the balance and the colleagues to the day, follow a ticket, and announce promotions from the waitlist. */
   attach({ state, node, head, feed, stage, bar }) {
     this.showWeekBeside(state, node, head);
-    node.prepend(this.balance(state));
+    const balance = this.balance(state.space, state.date);
+    node.prepend(balance.node);
+    state.onChange(() => balance.setDate(state.date));
     this.showCompany(state, feed, stage, bar);
     feed.onLoad(() => busy(null, () => followTicket(state, this)));
     const announce = ({ data }) => toast(translate("book.promoted", { what: whatOf(state, data) }));

@@ -62,6 +62,16 @@ function deskTexts({ balances, monthly_limits: limits = [] }, space, date) {
   return pays ? [unitText(unit, balances, date), ...texts] : texts;
 }
 
+/** Fetch the user's passes for the date `day`. A node on an older release refuses a date, so `day` then becomes "". */
+async function readPasses(day) {
+  try {
+    return { mine: await api.get(`/api/v1/me/passes?limit=1${day ? `&date=${day}` : ""}`), day };
+  } catch (problem) {
+    if (!day || problem.status !== 422) throw problem;
+    return readPasses("");
+  }
+}
+
 const counts = (space) => !isAdmin() && (requiresPasses(space) || hasMonthlyLimit(space));
 
 /**
@@ -77,8 +87,7 @@ export function balanceLine(space = /** @type {any} */ (null), date = "") {
   const node = el("p", { class: "passes-left", text: "\u00a0", hidden });
   const read = async () => {
     if (!(space ? [space] : await spaces([])).some(counts)) return [];
-    const day = chosenDate;
-    const mine = await api.get(`/api/v1/me/passes?limit=1${day ? `&date=${day}` : ""}`);
+    const { mine, day } = await readPasses(chosenDate);
     return space ? deskTexts(mine, space, day) : allTexts(mine);
   };
   const draw = (texts) => {
