@@ -192,7 +192,9 @@ def nodes_table(views: Sequence[NodeView], unseen: Sequence[Member] = ()) -> Tab
         )
     for member in unseen:
         address = (member.url or member.api).removeprefix("http://")
-        table.add_row(member.id, address, _role_text(member.role), "", "", "", Text("no answer", style="red"))
+        table.add_row(
+            member.id, address, _role_text(member.role), "", "", "", Text("✗ no answer", style="red")
+        )
     return table
 
 
