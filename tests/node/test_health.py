@@ -16,16 +16,16 @@ pytestmark = pytest.mark.system
 
 
 @pytest.fixture
+def skipped_waits():
+    """Keep real time. Skipping the time in which the journal thread sleeps would make a slow disk look hung."""
+
+
+@pytest.fixture
 async def leader(trio, monkeypatch):
     monkeypatch.setattr(member_module, "CHECK_SECONDS", 0.1)
     await trio.start()
     await trio.bootstrapped()
-    members = trio.members.values()
-    await until(
-        lambda: all(member.statistics().snapshots_written for member in members), "the first snapshots"
-    )
-    await until(lambda: any(member.is_active_leader for member in members), "a leader")
-    return next(member for member in members if member.is_active_leader)
+    return next(member for member in trio.members.values() if member.is_active_leader)
 
 
 async def test_leader_with_slow_syncs_hands_over_and_logs_why(trio, leader, monkeypatch, caplog):
