@@ -137,7 +137,7 @@ async def test_long_dialog_keeps_main_button_in_viewport_on_phone(node: Node, op
 
 
 async def test_phone_tabs_fit_in_bottom_bar(node: Node, open_page: OpenPage) -> None:
-    """All tabs are visible at once and have icons. Anonymous visitors see no tabs, and members see no Cluster tab."""
+    """All tabs are visible at once and have icons. Anonymous visitors see no tabs, and members see Cluster only in the demo."""
     await node.register("alice")
     room = {"kind": "room", "capacity": 4}
     assert (await node.patch("/api/v1/admin/spaces/hq/seats/B1", room, await node.admin())).ok
@@ -157,11 +157,7 @@ async def test_phone_tabs_fit_in_bottom_bar(node: Node, open_page: OpenPage) -> 
     await expect(page.get_by_role("link", name="Cluster", include_hidden=True)).to_have_count(0)
     node.replica.cluster = "demo"
     await page.reload()
-    await expect(tabs).to_have_count(4)
-    await page.set_viewport_size({"width": 1280, "height": 800})
-    await page.locator("#account").click()
-    await expect(page.locator("#tools").get_by_role("link", name="Cluster")).to_be_visible()
-    await expect(page.locator("#nav [data-view=cluster]")).to_have_count(0)
+    await expect(tabs).to_have_text(["Book", "Rooms", "My bookings", "History", "Cluster"])
     manifest = await (await node.get("/manifest.json")).json()
     assert manifest["start_url"] == "/#/book"
     await expect(page.locator("link[rel=manifest]")).to_have_count(1)
