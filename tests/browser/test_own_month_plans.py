@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from tests.api.support.front_desk import id_of
 from tests.browser.assertions import expect
-from tests.browser.owners import booked
+from tests.browser.owners import MONDAY, booked, called, own_screen
 from tests.browser.pages import assert_accessible, row_action
 from tests.browser.support.desk_hours import sell_hours
 from tests.browser.support.desk_plans import desk, submit
@@ -38,3 +39,19 @@ async def test_staff_read_later_bookings_before_they_lower_or_stop_a_plan(node, 
     await assert_accessible(page)
     await submit(page)
     await expect(row).to_contain_text("Not covered: 6 h")
+
+
+async def test_book_shows_what_is_left_for_the_chosen_date(node, open_page):
+    alice = await sell_hours(node)
+    grant = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 10}
+    plan = {"repeat": "monthly", "pays_for": "own-month", "renews_on": "2026-12-01"}
+    await called(node, await node.admin(), "/api/v1/admin/passes", grant | plan)
+    await booked(node, alice, "A1", MONDAY, 10, slots=10)
+    page = await own_screen(node, open_page, "book?space=hq&date=2026-11-30")
+    line = page.locator(".passes-left")
+    await expect(line).to_have_text("You have 0 h of desk time left. Renews on 1 December.")
+    await expect(page.locator("main")).to_contain_text("Dates after 30 November use the plan")
+    await page.locator("main input[type=date]").first.fill("2026-12-02")
+    await expect(line).to_have_text("For 2 December, you have 10 h of desk time left.")
+    await booked(node, alice, "A1", "2026-12-03", 10, slots=6)
+    await expect(line).to_have_text("For 2 December, you have 4 h of desk time left.")
