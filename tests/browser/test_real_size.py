@@ -90,8 +90,10 @@ async def test_live_update_mutates_only_affected_desk(
     bob = await node.user("bob")
     page = await at_home(node, open_page, "hub", TUESDAY, device=device)
     await skip_random_delays(page)
+    # She picks a desk that Bob leaves free, because a suggestion would move on with each of his bookings.
+    await page.evaluate("location.hash += '&desk=hub/D3'")
+    await expect(bar(page).get_by_role("heading", name="Desk D3")).to_be_visible()
     await start_chip(page, "10:00").check()
-    await bar(page).locator(".main").press("Escape")  # Otherwise the suggestion moves to the next desk.
     await book(node, bob, "D1", TUESDAY)
     # The updated count of free desks shows that the page's event stream is connected.
     await expect(page.locator(".book-count")).to_have_text("999 of 1000 desks free")

@@ -214,7 +214,7 @@ export class Grid {
   }
 
   select(chosen) {
-    if (chosen === this.chosen) return;
+    if (JSON.stringify(chosen) === JSON.stringify(this.chosen)) return;
     const mark = ({ row, first, last }, on) => {
       for (let at = first; at <= last; at += 1) {
         this.cell(row, at)?.setAttribute("aria-selected", String(on));
