@@ -7,7 +7,6 @@ from typing import Literal
 from urllib.parse import urlsplit
 
 from deskraft.client.models import Diagnosis
-from deskraft.name_resolution import is_ip
 
 
 def loopback_problems(reported: Diagnosis) -> Iterator[tuple[Literal["fault", "warning"], str, str]]:
@@ -19,6 +18,8 @@ def loopback_problems(reported: Diagnosis) -> Iterator[tuple[Literal["fault", "w
 
 def loopback_hint(url: str) -> str:
     """Return advice for a node that does not answer at a host name, and so cannot report the problem itself. Otherwise return ""."""
+    from deskraft.name_resolution import is_ip  # Imported late: it loads aiohttp, which would slow `--help`.
+
     host = urlsplit(url).hostname or "localhost"
     if is_ip(host) or host == "localhost":
         return ""
