@@ -57,7 +57,11 @@ PROGRAMS = (
     Program(
         "caddy", "the tests behind a proxy", "integration/test_proxy.py integration/test_proxy_fallback.py"
     ),
-    Program("curl", "the runbook's shell functions", "integration/test_runbook_functions.py"),
+    Program(
+        "curl",
+        "the commands of the runbook and of /docs",
+        "browser/test_api_docs.py integration/test_runbook_functions.py",
+    ),
     Program("jq", "the runbook's shell functions", "integration/test_runbook_functions.py"),
     Program("postfix", "the tests with a real mail server", "integration/test_postfix.py"),
     Program(

@@ -26,6 +26,7 @@ ITEM = {
     "seat_unavailable": False,
     "assignment_id": None,
     "visitors": [],
+    "no_show_from": None,
 }
 
 
