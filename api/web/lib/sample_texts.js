@@ -4,8 +4,8 @@
 const pairs = JSON.parse(document.documentElement.dataset.sample ?? "[]");
 const pairOf = new Map(pairs.flatMap((pair) => pair.map((text) => [text, pair])));
 
-/** Return the JSON value with every demo sample string translated into `language`. */
+/** Return the JSON value with every demo sample string translated into `language`. A file stays as it is. */
 export const translated = (value, language = document.documentElement.lang) =>
-  pairs.length && value
+  pairs.length && value && !(value instanceof Blob)
     ? JSON.parse(JSON.stringify(value), (_, each) => pairOf.get(each)?.[Number(language === "ru")] ?? each)
     : value;
