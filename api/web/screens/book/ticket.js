@@ -89,7 +89,8 @@ function planOf(day, booking) {
 function wayBack(context, booking, moved) {
   if (moved)
     return (
-      mayMoveBack(booking, moved) && button(translate("ui.undo"), () => moveBack(context, booking, moved), "")
+      mayMoveBack(booking, moved) &&
+      button(translate("mine.takeBack"), () => moveBack(context, booking, moved), "")
     );
   return mayCancel(booking) && button(translate("book.cancel"), () => cancel(context, booking), "danger");
 }
