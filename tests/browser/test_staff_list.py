@@ -120,6 +120,7 @@ async def test_office_setup_from_empty_cluster_takes_at_most_35_actions(empty_cl
     await assert_accessible(carla)
     await carla.locator("main button[type=submit]").click()
     await expect(carla.locator("#account")).to_be_visible()
+    await carla.wait_for_url(lambda url: "#/book" in url)  # Joining opens Book only after the log-in.
     await open_day(carla, space["id"], MONDAY)
     await carla.locator("[data-state=free]").first.click()
     async with carla.expect_response(lambda response: response.url.endswith("/api/v1/bookings")) as booked:
