@@ -13,6 +13,14 @@ from tests.browser.pages import skip_random_delays
 from tests.browser.support.responsive_layout import at_home
 
 WINDOWS = {"desktop": (1280, 800), "phone": (390, 844)}
+# After a zoom, the plan pauses and then adds a few desks in each frame.
+UNTIL_DRAWN = """async () => {
+    let quietFrames = 0;
+    const observer = new MutationObserver(() => { quietFrames = 0; });
+    observer.observe(document.querySelector(".book-stage"), { subtree: true, childList: true, attributes: true });
+    for (; quietFrames < 45; quietFrames += 1) await new Promise(requestAnimationFrame);
+    observer.disconnect();
+}"""
 WATCH = """() => {
     globalThis.touched = new Set();
     globalThis.mutations = 0;
@@ -98,6 +106,7 @@ async def test_live_update_mutates_only_affected_desk(
     # The updated count of free desks shows that the page's event stream is connected.
     await expect(page.locator(".book-count")).to_have_text("999 of 1000 desks free")
     await expect(page.locator(".lit")).to_have_count(0)
+    await page.evaluate(UNTIL_DRAWN)
     await page.evaluate(WATCH)
     await book(node, bob, "D2", TUESDAY)
     await expect(page.locator(".book-count")).to_have_text("998 of 1000 desks free")
