@@ -28,7 +28,8 @@ from contextlib import asynccontextmanager
 import aiohttp
 
 from deskraft.client._node_selection import NodeSelection
-from deskraft.client._witness import Witness, cancel_all, find_witness
+from deskraft.client._tasks import cancel_all
+from deskraft.client._witness import Witness, find_witness
 from deskraft.name_resolution import Resolver
 
 SUSPECT_SECONDS = 0.2

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Coroutine, Iterable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from heapq import nlargest
 from typing import NamedTuple
+
+from deskraft.client._tasks import cancel_all
 
 TICK_SECONDS = 0.01  # The lag of the event loop is sampled this often while a probe is in flight.
 # A probe needs about this many ticks of a busy event loop, even if the node responds at once. It spends the other ticks waiting
@@ -69,11 +71,3 @@ async def _tick(probes: list[_TimedProbe]) -> None:
     await asyncio.wait(tasks, timeout=TICK_SECONDS, return_when=asyncio.FIRST_COMPLETED)
     for probe in probes:
         probe.add_tick(time.monotonic() - started_at)
-
-
-async def cancel_all(tasks: Iterable[asyncio.Task[object]]) -> None:
-    """Cancel the unfinished tasks, and wait until they have ended."""
-    unfinished = [task for task in tasks if not task.done()]
-    for task in unfinished:
-        task.cancel()
-    await asyncio.gather(*unfinished, return_exceptions=True)

@@ -7,11 +7,11 @@ digests differ, a binary search over the retained digests finds the first index 
 
 from __future__ import annotations
 
-import asyncio
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
+from deskraft.client._tasks import gather_or_cancel
 from deskraft.client.errors import DeskraftError
 from deskraft.client.models import Cluster, Receipt
 
@@ -44,7 +44,7 @@ async def compare(client: Client, index: int | None = None, digest: str | None =
     reported = dict(
         zip(
             urls,
-            await asyncio.gather(*(_request(client.cluster_as_seen_by(url)) for url in urls)),
+            await gather_or_cancel(_request(client.cluster_as_seen_by(url)) for url in urls),
             strict=True,
         )
     )
@@ -96,7 +96,7 @@ async def _request(question: object) -> object:
 
 
 async def _receipts(client: Client, servers: dict[str, str], index: int) -> dict[str, object]:
-    results = await asyncio.gather(*(_request(client.receipt(index, server)) for server in servers.values()))
+    results = await gather_or_cancel(_request(client.receipt(index, server)) for server in servers.values())
     return dict(zip(servers, results, strict=True))
 
 

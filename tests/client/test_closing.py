@@ -7,8 +7,10 @@ import asyncio
 import aiohttp
 import pytest
 
+from deskraft.client import doctor
 from deskraft.client._async_client import Client
-from tests.client.fake import SPACE, fake_node, ok
+from deskraft.client.errors import Refused
+from tests.client.fake import SPACE, FakeNode, fake_node, ok, problem
 from tests.node.support.member import until
 
 
@@ -48,3 +50,16 @@ async def test_close_cancelled_at_any_step_leaves_no_session_open(
         await asyncio.gather(call, closing, return_exceptions=True)
 
         assert [session.closed for session in sessions] == [True, True]
+
+
+async def test_refused_examination_leaves_no_request_that_could_reopen_the_client(
+    trio: list[FakeNode],
+) -> None:
+    trio[0].on("GET /api/v1/cluster/diagnosis", problem(403, "forbidden"))
+    trio[1].silent = True
+    async with Client(trio[0].url) as client:
+        with pytest.raises(Refused):
+            await doctor.examine(client)
+        running = {task.get_coro().cr_code for task in asyncio.all_tasks()}
+
+    assert doctor._request.__code__ not in running

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from deskraft.client._tasks import gather_or_cancel
 from deskraft.client.cli.render import NodeView, node_at, statuses
 from deskraft.client.errors import BadAnswer, DeskraftError, NoNodeAnswers
 from deskraft.client.models import Verdict
@@ -24,7 +24,7 @@ async def ask_all(client: Client) -> list[NodeView]:
     """Query all known servers concurrently, then those discovered from their responses. Raises NoNodeAnswers."""
     views: dict[str, NodeView] = {}
     while unqueried := [server for server in client.servers if server not in views]:
-        for view in await asyncio.gather(*(_ask(client, server) for server in unqueried)):
+        for view in await gather_or_cancel(_ask(client, server) for server in unqueried):
             views[view.server] = view
     answered: dict[str, NodeView] = {}
     for view in views.values():
@@ -73,5 +73,5 @@ async def ask_verdicts(client: Client, views: Sequence[NodeView]) -> list[Verdic
 
     # A proxy may send each request to a different node, so every node is also asked at its own URL.
     silent = {view.server for view in views if view.answer is None}
-    answers = await asyncio.gather(*(ask(server) for server in client.servers if server not in silent))
+    answers = await gather_or_cancel(ask(server) for server in client.servers if server not in silent)
     return [answer for answer in answers if answer is not None]
