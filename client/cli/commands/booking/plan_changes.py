@@ -35,8 +35,10 @@ async def confirm(client: Client, unit: PassUnit, amount: float, holder: dict[st
         return
     try:
         preview = await client.passes.preview_plan_change(unit, amount, **holder)
-    except Refused:
-        return  # The change reports what is wrong, and an older node has no such plans.
+    except Refused as refused:
+        if refused.code == "not-found":
+            return  # A node of an older release has neither the preview nor such plans.
+        raise
     if preview.not_covered:
         for line in describe(preview, unit):
             terminal.echo(line, err=True)
