@@ -97,6 +97,20 @@ async def test_lowered_plan_is_previewed_and_a_shorter_booking_first_gives_up_wh
     assert await sold.totals("balance", "not_covered") == [10, 1]
 
 
+async def test_bookings_say_when_the_plan_no_longer_covers_their_date(sold):
+    async def flags():
+        bookings = sorted((await sold.get(BOOKINGS))["items"], key=lambda booking: booking["starts_at"])
+        return [booking["paid"].get("not_covered", False) for booking in bookings]
+
+    for day in 1, APRIL, MAY - 1, MAY:
+        await sold.book(day, slots=4)
+    assert await flags() == [False] * 4
+    await sold.grant(5, **MONTHLY)
+    assert await flags() == [False, False, True, False]
+    await stop(sold)
+    assert await flags() == [False, True, True, True]
+
+
 async def test_undo_cannot_draw_hours_that_were_spent_or_stopped_since(sold):
     first = await sold.book(APRIL, slots=10)
     await act(sold, "cancel", first)

@@ -39,6 +39,8 @@ async def test_staff_read_later_bookings_before_they_lower_or_stop_a_plan(node, 
     await assert_accessible(page)
     await submit(page)
     await expect(row).to_contain_text("Not covered: 6 h")
+    mine = await own_screen(node, open_page, "mine")
+    await expect(mine.locator("main")).to_contain_text("Costs 6 h of desk time. The plan no longer covers")
 
 
 async def test_book_shows_what_is_left_for_the_chosen_date(node, open_page):

@@ -10,6 +10,7 @@ from deskraft.api.core.local_time import instant_of_ms
 from deskraft.statemachine.booking import cutoff, lost_time, policies
 from deskraft.statemachine.booking.approval.held_places import approved_booking
 from deskraft.statemachine.booking.bookings.model import LIVE, Booking, BookSeat
+from deskraft.statemachine.booking.passes import advances
 from deskraft.statemachine.booking.passes.model import NEVER_MS, PAID_ELSEWHERE, Paid
 from deskraft.statemachine.booking.passes.units import in_units
 from deskraft.statemachine.limits import PROMOTION_RETURN_MS
@@ -36,6 +37,12 @@ def may_have_terms(state: State, bookings: Sequence[Booking]) -> bool:
         and state.spaces.with_cutoff.isdisjoint(map(_SPACE_ID, bookings))
         and state.accounts.own_limits.keys().isdisjoint(map(_USER_ID, bookings))
     )
+
+
+def depend_on_plan(state: State, bookings: Sequence[Booking]) -> bool:
+    """Return whether one of the bookings has drawn ahead on a plan, whose later changes then alter its terms."""
+    payments = filter(None, map(state.passes.payments.get, map(_ID, bookings)))
+    return any(paid.lot.drawn for payment in payments for paid in payment.paid)
 
 
 def terms_of(state: State, booking: Booking, status: str) -> Terms:
@@ -87,6 +94,13 @@ def _paid(state: State, booking: Booking) -> PaidView | None:
     unit = passes[0].key.unit
     amount = sum(paid.lot.amount for paid in passes)
     expires_ms = min(paid.lot.expires_ms for paid in passes)
-    return PaidView(
-        unit, in_units(unit, amount), None if expires_ms == NEVER_MS else instant_of_ms(expires_ms)
-    )
+    expires_at = None if expires_ms == NEVER_MS else instant_of_ms(expires_ms)
+    not_covered = any(paid.lot.drawn and _is_not_covered(state, paid) for paid in passes)
+    return PaidView(unit, in_units(unit, amount), expires_at, not_covered)
+
+
+def _is_not_covered(state: State, drawn: Paid) -> bool:
+    account = state.passes.accounts.get(drawn.key)
+    if account is None or account.number != drawn.account_number:
+        return False  # The holder is deleted, so only the ledger shows what the plan has paid.
+    return not advances.is_covered(state, account, drawn.day)

@@ -62,3 +62,9 @@ def not_covered(tables: Tables, account: PassAccount) -> dict[int, int]:
     """Return, by date, the advances that no month of a plan pays."""
     amounts = Counter({advance.day: advance.amount for advance in account.advances})
     return amounts - Counter(promised(tables, account))
+
+
+def is_covered(tables: Tables, account: PassAccount, day: int) -> bool:
+    """Return whether `not_covered` has nothing for a date. This reads only the date's month."""
+    month = between(account, day - plans.LONGEST_MONTH, day)
+    return day not in not_covered(tables, replace(account, advances=month))

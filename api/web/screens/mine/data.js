@@ -17,6 +17,7 @@ export const OWN_EVENTS = [
   "deskraft.waitlist",
   "deskraft.assignment",
   "deskraft.meeting",
+  "deskraft.passes",
 ];
 /** The bookings checked in on this page. A booking made before check-in was required has no check-in in its history. */
 export const checkedInHere = new Set();

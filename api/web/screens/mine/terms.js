@@ -65,7 +65,8 @@ function bookingDeadlineText(booking) {
 export function termsOf(booking) {
   if (booking.organiser) return [];
   const { paid } = booking;
-  const cost = paid && translate("terms.paid", { amount: amountText(paid.amount, paid.unit) });
+  const key = paid?.not_covered ? "terms.notCovered" : "terms.paid";
+  const cost = paid && translate(key, { amount: amountText(paid.amount, paid.unit) });
   return [cost, bookingDeadlineText(booking)].filter(Boolean);
 }
 
