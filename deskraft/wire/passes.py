@@ -122,7 +122,10 @@ class LedgerLineView(Struct, frozen=True):
     expires_on: str | None
     booking_id: str | None
     space_id: str | None
-    date: Annotated[str | None, Meta(description="The local date that the pass pays for.")]
+    date: Annotated[
+        str | None,
+        Meta(description="The local date that the pass pays for, or on which a paused plan resumes."),
+    ]
     by: Annotated[
         PersonView | None, Meta(description="The user who granted the passes or corrected the balance.")
     ]

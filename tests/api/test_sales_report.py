@@ -9,6 +9,7 @@ import pytest
 
 from deskraft.statemachine.booking.passes import store
 from deskraft.wire.people_report import SOLD_FIELDS, SoldView
+from scripts.tools.model.builders import DAY_MS
 from tests.api.support.passes import PASSES, office
 from tests.api.support.people import erase
 
@@ -74,6 +75,8 @@ async def test_sales_count_for_their_holder_and_use_for_the_member(office):
     assert list(rows[0]).index("remark") == 9, "new columns come after the old ones"
     one_space = await office.get(f"{NOVEMBER}&space_id=hq", office.admin)
     assert (one_space["has_sales"], [row["sales"] for row in one_space["rows"]]) == (False, [[]])
+    (row,) = await table(office, f"{NOVEMBER}&space_id=hq&format=csv")
+    assert (row["sales"], row["imported_room_hours"]) == ("only the report on all spaces has sales", "")
     await erase(office.node, office.alice)
     assert await sold(office, NOVEMBER) == {"": alices} | others
 
@@ -103,6 +106,34 @@ async def test_hours_beyond_a_lowered_or_stopped_plan_are_not_covered(office):
     await office.go_to(45, 10)
     assert await sold(office, DECEMBER) == {"alice": {"not_covered_desk_hours": 4}}
     assert await sold(office, NOVEMBER) == {"alice": {"plan_desk_hours": 10}}
+
+
+@pytest.mark.parametrize("pays_for", ["own-month", "any-date"])
+@pytest.mark.parametrize(
+    ("action", "body", "holder"), [("unblock", {}, "alice"), ("transfer", {"to": "bob"}, "bob")]
+)
+async def test_resumed_plan_leaves_the_invoiced_month_as_it_was(office, pays_for, action, body, holder):
+    alice = f"/api/v1/admin/users/{office.alice_id}"
+    await office.grant(10, **PLAN, renews_on="2026-11-25")
+    await office.book(5, slots=3)
+    await office.book(15, slots=4)
+    await office.grant(10, **PLAN | {"pays_for": pays_for})
+    assert (await office.node.post(f"{alice}/block", {}, office.admin)).ok
+    office.node.replica.clock_ms += 12 * DAY_MS
+    office.admin = await office.node.admin()
+    invoiced = await sold(office, NOVEMBER)
+    assert invoiced == {"alice": {"plan_desk_hours": 10, "not_covered_desk_hours": 3}}
+    assert (await office.node.post(f"{alice}/{action}", body, office.admin)).ok
+    await office.node.admin()  # The next entry runs the plan's timer.
+    assert await sold(office, NOVEMBER) == invoiced
+    assert await sold(office, DECEMBER) == {holder: {"plan_desk_hours": 10}}
+
+
+async def test_erased_member_leaves_nothing_to_invoice_for_later_bookings(office):
+    await office.grant(10, **PLAN, renews_on="2026-12-01")
+    await office.book(10, slots=4)
+    await erase(office.node, office.alice)
+    assert await sold(office, DECEMBER) == {}
 
 
 async def test_report_says_when_a_full_ledger_has_merged_its_sales(office, monkeypatch):

@@ -22,7 +22,7 @@ class LedgerDates:
         if line.carried or line.kind in ("spent", "refunded", "advanced"):
             return line.day
         if line.kind == "granted" and line.monthly_amount:
-            return line.valid_from or self._start_of_any_date_month(line)
+            return line.valid_from or line.day or self._start_of_any_date_month(line)
         return self.written_on(line)
 
     def written_on(self, line: LedgerLine) -> int:

@@ -62,13 +62,11 @@ async def people_table(context: RequestContext, view: PeopleReportView) -> web.R
         remarks.append(texts.get("admin.month.incomplete", "charges may be incomplete"))
     if view.sales_incomplete:
         remarks.append(texts.get("admin.month.salesIncomplete", "sales may be incomplete"))
-    if texts and not view.has_sales:
-        remarks.append(texts["admin.month.noSales"])
-    cells = (_cells(row, "; ".join(remarks), texts) for row in view.rows)
+    cells = (_cells(row, "; ".join(remarks), texts, has_sales=view.has_sales) for row in view.rows)
     return await table_response(context, f"people-{view.first_date}-{view.last_date}", headings, cells)
 
 
-def _cells(row: PersonUsageView, remark: str, texts: Texts) -> list[object]:
+def _cells(row: PersonUsageView, remark: str, texts: Texts, *, has_sales: bool) -> list[object]:
     sales = "; ".join(_sale_text(sale, texts) for sale in row.sales)
     words = {
         "login": row.user and row.user.login,
@@ -77,6 +75,9 @@ def _cells(row: PersonUsageView, remark: str, texts: Texts) -> list[object]:
         "group": row.group and row.group.id,
         "sales": sales if len(sales) <= _CELL_CHARS else f"{sales[:_CELL_CHARS]}…",
     }
+    if not has_sales:  # A zero would say that nothing was sold.
+        words |= dict.fromkeys(SOLD_FIELDS)
+        words["sales"] = texts.get("admin.month.noSales", "only the report on all spaces has sales")
     return [words[name] if name in words else getattr(row, name) for name in _HEADINGS]
 
 

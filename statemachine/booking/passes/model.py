@@ -86,6 +86,7 @@ class MonthlyPlan(Record, frozen=True):
     paused: bool = False  # The renewal is overdue, and waits until the holder is unblocked.
     unannounced: int = 0  # The amount of a renewal whose event the timer has not recorded yet.
     own_month: bool = False  # From the next renewal on, each month pays only for its own dates.
+    resumed: bool = False  # The overdue renewal follows a pause.
 
     @property
     def due_ms(self) -> int:
@@ -180,11 +181,15 @@ class Paid(Record, frozen=True):
 
 
 class Switch(Record, frozen=True):
-    """A step of a refund: the booking `booking_id` got the refunded passes `given`, and gave up as much of the lot `received`."""
+    """A step of a refund: the booking `booking_id` got the refunded passes `given`, and gave up as much of the lot `received`.
+
+    `restored_id` names the refunded booking once it is restored, because the switch may then wait in a later cancellation's record.
+    """
 
     booking_id: str
     given: Paid
     received: Lot
+    restored_id: str = ""
 
 
 class Payment(Record, frozen=True):

@@ -10,7 +10,9 @@ from functools import lru_cache
 
 from msgspec.structs import replace
 
-from deskraft.statemachine.booking.passes.model import Lot, MonthlyPlan, PlanMonth
+from deskraft.statemachine import gates
+from deskraft.statemachine.booking.passes.model import AccountKey, Lot, MonthlyPlan, PlanMonth
+from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.record import CELL_MS, CELLS_PER_DAY
 from deskraft.statemachine.spaces.spaces.closing import EPOCH_DAY, day_start, first_of_month, offset_at
 from deskraft.statemachine.spaces.spaces.model import Offsets
@@ -23,24 +25,24 @@ RENEWAL_WORK = 20
 @lru_cache(maxsize=1024)
 def renewal_after(day: int, day_of_month: int) -> int:
     """Return the first renewal after a date: on `day_of_month`, or on the last day of a shorter month."""
-    month = _month_start(day)
+    month = month_start(day)
     renewal = _renewal_in(month, day_of_month)
     if renewal > day:
         return renewal
-    return _renewal_in(_month_start(month + LONGEST_MONTH), day_of_month)
+    return _renewal_in(month_start(month + LONGEST_MONTH), day_of_month)
 
 
 @lru_cache(maxsize=1024)
 def renewal_before(renewal: int, day_of_month: int) -> int:
     """Return the renewal that precedes another."""
-    return _renewal_in(_month_start(_month_start(renewal) - 1), day_of_month)
+    return _renewal_in(month_start(month_start(renewal) - 1), day_of_month)
 
 
 @lru_cache(maxsize=1024)
 def year_after(day: int) -> int:
     """Return the date twelve months later."""
-    month = _month_start(day)
-    return _renewal_in(_month_start(month + 12 * LONGEST_MONTH), day - month + 1)
+    month = month_start(day)
+    return _renewal_in(month_start(month + 12 * LONGEST_MONTH), day - month + 1)
 
 
 def date_at(offsets: Offsets, now_ms: int) -> int:
@@ -50,11 +52,12 @@ def date_at(offsets: Offsets, now_ms: int) -> int:
 
 
 def _renewal_in(month: int, day_of_month: int) -> int:
-    last_day = _month_start(month + LONGEST_MONTH) - 1
+    last_day = month_start(month + LONGEST_MONTH) - 1
     return min(month + day_of_month - 1, last_day)
 
 
-def _month_start(day: int) -> int:
+def month_start(day: int) -> int:
+    """Return the first date of a date's calendar month."""
     return EPOCH_DAY + first_of_month(day - EPOCH_DAY)
 
 
@@ -67,7 +70,24 @@ def renewed(tables: Tables, context: ApplyContext, plan: MonthlyPlan) -> Monthly
     renews_on = renewal_after(max(today, plan.renews_on), plan.day_of_month)
     # Where the clocks go back across midnight, tomorrow may already have begun once.
     renews_ms = max(day_start(offsets, renews_on), now_cell + 1) * CELL_MS
-    return replace(plan, renews_on=renews_on, renews_ms=renews_ms, paused=False, unannounced=plan.amount)
+    return replace(
+        plan, renews_on=renews_on, renews_ms=renews_ms, paused=False, resumed=False, unannounced=plan.amount
+    )
+
+
+def unpaused(tables: Tables, plan: MonthlyPlan) -> MonthlyPlan:
+    """Return the plan without its pause, if it has one. Its renewal is then due at once."""
+    if not plan.paused:
+        return plan
+    return replace(plan, paused=False, resumed=tables.version >= gates.RESUMED_PLAN_KEEPS_PAST_MONTHS)
+
+
+def resume_plans(tables: Tables, user_id: str) -> None:
+    """End the pause of a user's plans."""
+    for unit in UNITS if tables.passes.accounts else ():
+        account = tables.passes.accounts.get(AccountKey(user_id, "", unit))
+        if account is not None and account.plan is not None:
+            tables.passes.put_account(replace(account, plan=unpaused(tables, account.plan)))
 
 
 def westernmost_zone(tables: Tables, context: ApplyContext) -> Offsets:

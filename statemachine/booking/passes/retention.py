@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from deskraft.statemachine import gates
-from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine
+from deskraft.statemachine.booking.passes.model import AccountKey, LedgerLine, Lot, PassAccount
+from deskraft.statemachine.booking.passes.prices import local_day
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.passes.units import UNITS
 from deskraft.statemachine.limits import LEDGER_SWEEP_STEP
@@ -57,5 +58,26 @@ def close_accounts(tables: Tables, context: ApplyContext, user_id: str = "", gro
         account = transaction.account(AccountKey(user_id, group_id, unit))
         while account is not None and account.lots:
             account = transaction.take(account, account.lots[0], "expired", cause="erased")
+        if account is not None and account.advances:
+            _return_advances(transaction, account)
     transaction.commit()
     context.work += 4 * tables.passes.purge(user_id, group_id, keep_lines=True)
+
+
+def _return_advances(transaction: Transaction, account: PassAccount) -> None:
+    """Refund what a user has drawn for later dates. Erasure cancels those bookings, but only after it has deleted the account.
+
+    Bookings that stay, such as those of a deleted group's members, remain not covered.
+    """
+    tables, context = transaction.tables, transaction.context
+    booking_ids = tables.passes.payments_of.get(account.key.user_id, ())
+    passes = [paid for booking_id in booking_ids for paid in tables.passes.payments[booking_id].paid]
+    context.work += len(passes)
+    drawn = {paid.day: paid for paid in passes if paid.lot.drawn and paid.account_number == account.number}
+    for advance in account.advances:
+        paid = drawn.get(advance.day)
+        if paid is None or paid.day <= local_day(tables, paid.space_id, context.now_ms // CELL_MS):
+            continue
+        facts = {"space_id": paid.space_id, "day": paid.day, "cause": "erased", "reverses": paid.line}
+        account = transaction.enter(account, Lot(advance.amount), "refunded", **facts)
+        account = transaction.advance(account, advance.day, -advance.amount)

@@ -78,13 +78,6 @@ class PassStore:
         """Return whether this account exists or can be opened."""
         return key in self.accounts or len(self.accounts) < MAX_PASS_ACCOUNTS
 
-    def resume_plans(self, user_id: str) -> None:
-        """Set the timers of a user's paused plans again. They are due at once."""
-        for unit in UNITS if self.accounts else ():
-            account = self.accounts.get(AccountKey(user_id, "", unit))
-            if account is not None and account.plan is not None:
-                self.put_account(replace(account, plan=replace(account.plan, paused=False)))
-
     def account_of_timer(self, subject_id: str) -> PassAccount:
         """Return the account that an expiry timer's subject id refers to."""
         unit, kind, holder_id = subject_id.split(" ", 2)

@@ -40,7 +40,7 @@ def pay_again(tables: Tables, context: ApplyContext, record: UndoRecord) -> Shor
         tables.undo.put(replace(stored, refunds=unused))
     sources = {source.booking_id: source for source, _ in refunds}
     switches = [switch for source in sources.values() for switch in source.switches]
-    switch_back(tables, context, record.booking_id, switches)
+    switch_back(tables, context, record, switches)
     return None
 
 

@@ -10,24 +10,75 @@ from deskraft.statemachine.booking.passes.model import Lot, Paid, Switch
 from deskraft.statemachine.booking.passes.refunds import can_pay_instead, switch_lot
 from deskraft.statemachine.booking.passes.transaction import Transaction
 from deskraft.statemachine.booking.undo import retaking
-from deskraft.statemachine.limits import PAYMENTS_EXAMINED
+from deskraft.statemachine.booking.undo.model import UndoRecord
+from deskraft.statemachine.limits import MAX_SWITCHES, PAYMENTS_EXAMINED
 from deskraft.statemachine.store.tables import ApplyContext, Tables
 
 TRADE_WORK = 10
 
 
-def switch_back(tables: Tables, context: ApplyContext, booking_id: str, switches: list[Switch]) -> None:
-    """Reverse the switches, latest first, as far as both bookings still have those passes."""
+def switch_back(tables: Tables, context: ApplyContext, record: UndoRecord, switches: list[Switch]) -> None:
+    """Reverse the switches as far as both bookings still have those passes.
+
+    A later cancellation may have switched them again. Its undo brings them back, so that undo reverses the rest.
+    """
     transaction = Transaction(tables, context)
+    named = [
+        replace(switch, restored_id=switch.restored_id or record.booking_id)
+        for switch in switches
+        if not switch.restored_id or _can_still_trade(tables, switch.restored_id)
+    ]
+    rest = _reverse(transaction, named)
+    later = _next_with_switches(tables, record) if rest else None
+    if later is None:
+        _reverse(transaction, _shortcuts(rest))
+    else:
+        tables.undo.put(replace(later, switches=(*rest, *later.switches)[-MAX_SWITCHES:]))
+    transaction.commit()
+
+
+def _can_still_trade(tables: Tables, restored_id: str) -> bool:
+    """Return whether a booking that was restored earlier still has passes, which no pending change relies on."""
+    payment = tables.passes.payments.get(restored_id)
+    return payment is not None and not payment.approved_dues
+
+
+def _reverse(transaction: Transaction, switches: list[Switch]) -> list[Switch]:
+    """Reverse the switches, latest first. Return the parts that could not be reversed, in their original order."""
+    tables = transaction.tables
+    rest: list[Switch] = []
     for switch in reversed(switches):
         amount = switch.given.lot.amount
         holder_ids = _holders(tables, switch.booking_id)
         while amount and holder_ids:
-            traded = _trade(transaction, booking_id, holder_ids[0], switch, amount)
+            traded = _trade(transaction, switch.restored_id, holder_ids[0], switch, amount)
             amount -= traded
             if not traded:
                 del holder_ids[0]
-    transaction.commit()
+        if amount:
+            rest.insert(0, replace(switch, given=switch.given.part(amount)))
+    return rest
+
+
+def _next_with_switches(tables: Tables, record: UndoRecord) -> UndoRecord | None:
+    """Return the record of the user's next cancellation that has switched passes, or None."""
+    booking_ids = list(tables.undo.by_user[record.user_id])
+    tables.meter.charge(len(booking_ids) // 4)
+    later_ids = booking_ids[booking_ids.index(record.booking_id) + 1 :]
+    records = (tables.undo.records[booking_id] for booking_id in later_ids)
+    return next((later for later in records if later.switches), None)
+
+
+def _shortcuts(switches: list[Switch]) -> list[Switch]:
+    """Let each switch name the lot at the end of its chain, because another undo may have taken the lots in between."""
+    last_lots: dict[object, Lot] = {}
+    shortcuts: list[Switch] = []
+    for switch in reversed(switches):
+        chain = switch.restored_id, switch.given.key
+        received = last_lots.get((chain, switch.received.identity), switch.received)
+        last_lots[chain, switch.given.lot.identity] = received
+        shortcuts.insert(0, replace(switch, received=received))
+    return shortcuts
 
 
 def _holders(tables: Tables, booking_id: str) -> list[str]:

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import date
+from itertools import permutations
+
 import pytest
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.sessions.model import OpenSession
+from deskraft.statemachine.accounts.users.model import SetBlocked
 from deskraft.statemachine.booking.approval.model import AnswerRequest
 from deskraft.statemachine.booking.bookings.model import BookSeat, CancelBooking
 from deskraft.statemachine.booking.front_desk.model import BookFor
@@ -24,7 +29,7 @@ from deskraft.statemachine.spaces.spaces.model import (
     ZoneRules,
 )
 from deskraft.statemachine.spaces.time_zones.model import NoteZoneData
-from scripts.tools.model.builders import FREE_CELL, HOUR
+from scripts.tools.model.builders import DAY_MS, FREE_CELL, HOUR
 from scripts.tools.small_limits import limited
 from tests.statemachine.gates.support.booking import LIMITS, world_at
 from tests.statemachine.support.spaces import Premises, affected
@@ -238,3 +243,36 @@ def test_refund_makes_a_limited_number_of_switches_from_rules_version_9(version:
     for command in on_day(world, "first", 1), on_day(world, "second", 2), CancelBooking("first"):
         assert world.do(command, scope="ann", session="s-ann").ok
     assert len(world.state.passes.payments["second"].paid) == parts
+
+
+@pytest.mark.parametrize("last_slots", [1, 2])
+@pytest.mark.parametrize("cancelled", list(permutations(range(3), 2)))
+def test_undos_in_the_order_of_their_cancellations_restore_which_pack_paid(
+    cancelled: tuple[int, int], last_slots: int
+) -> None:
+    world = world_at(9)
+    assert world.revise(policy=Policy(passes_required=True, desks_by_hour=True)).ok
+    for lot in Lot(60, 0, 1 << 50, TODAY + 5), Lot(60, 0, 1 << 51, TODAY + 6), Lot(120):
+        assert world.admin(AdjustPasses((Adjustment("grant", ANN._replace(unit="desk_hour"), lot),))).ok
+    wants = [on_day(world, "first", 1), on_day(world, "second", 2), world.booking("third", slots=last_slots)]
+    cancellations = [CancelBooking(wants[number].booking_id) for number in cancelled]
+    undos = [RestoreBooking(wants[number]) for number in cancelled]
+    for command in *wants, *cancellations, *undos:
+        world.now_ms += 1
+        assert world.do(command, scope="ann", session="s-ann").ok
+    assert (valid_until(world, "first"), valid_until(world, "second")) == (TODAY + 5, TODAY + 6)
+
+
+@pytest.mark.parametrize("version", [8, 9])
+def test_resumed_plan_begins_in_the_current_calendar_month_from_rules_version_9(version: int) -> None:
+    world = selling(version)
+    assert world.admin(StartPlan(ANN, Lot(3, TODAY, world.now_ms + DAY_MS), 20, 0)).ok
+    assert world.admin(SetBlocked("ann", blocked=True)).ok
+    first_day = date.fromordinal(TODAY + 70).replace(day=1).toordinal()
+    world.now_ms = (first_day + 3 - EPOCH_DAY) * DAY_MS
+    world.batch()
+    assert world.do(OpenSession("s-root", "root", "hash-root", "", DAY_MS), scope="login:root").ok
+    assert world.admin(SetBlocked("ann", blocked=False)).ok
+    world.batch()
+    *_, line = world.state.passes.ledger.values()
+    assert (line.kind, line.day) == ("granted", first_day if version > 8 else 0)

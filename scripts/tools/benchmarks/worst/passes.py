@@ -228,6 +228,14 @@ def _erase_spender(_: Office) -> Command:
     return DeleteAccount(MEMBER)
 
 
+@command(DeleteAccount, "with a plan that is booked a year ahead")
+def _erase_subscriber(office: Office) -> Command:
+    series = _paid_series(office, by_hour=True)
+    _give_drawn_plan(office, AccountKey(REGULAR, "", "desk_hour"), 32 * 24 * 60, 2 * office.now_ms)
+    office.prepare(series, REGULAR)
+    return DeleteAccount(REGULAR)
+
+
 @timer(LOT_DUE, "passes expire")
 def _expire(office: Office) -> None:
     for user_id in office.people[: office.size.request(2 * limits.MAX_DUE_PER_ENTRY)]:

@@ -177,6 +177,11 @@ class OwnMonthPlans(Machine):
         self.configure("POST", f"users/{self.holder['user_id']}/{'block' if is_blocked else 'unblock'}", {})
         self.cluster.drop_session("ann")
         self.is_blocked = is_blocked
+        month = self._month_of(self._today())
+        if month and month not in self.months:
+            self.months.append(
+                Month(max(month.first, self._today().replace(day=1)), month.last, month.amount)
+            )
         self._check()
 
     def _free_place(self, distance, slots):
