@@ -7,10 +7,10 @@ from collections import Counter
 import pytest
 from msgspec.structs import replace
 
+from deskraft.statemachine.accounts.users import rules as user_rules
 from deskraft.statemachine.booking import decision
 from deskraft.statemachine.booking.moves import relocation
 from deskraft.statemachine.booking.passes import bills, plans, prices, settlement, transaction
-from deskraft.statemachine.booking.passes.store import PassStore
 from deskraft.statemachine.booking.undo import retaking
 from deskraft.statemachine.booking.waitlist import promotion
 from deskraft.statemachine.context import ApplyContext
@@ -115,7 +115,7 @@ def test_scripted_sequence_passes_without_an_injected_bug(feature):
         (MonthlyPlans, plans, "renewed", grant_every_missed_month, "plan-differs"),
         (MonthlyPlans, plans, "renewed", stay_on_the_shorter_months_day, "plan-differs"),
         (MonthlyPlans, transaction, "has_left", nothing, "plan-differs"),
-        (MonthlyPlans, PassStore, "resume_plans", nothing, "plan-differs"),
+        (MonthlyPlans, user_rules, "resume_plans", nothing, "plan-differs"),
     ],
 )
 def test_injected_bug_is_detected(monkeypatch, feature, owner, name, defect, violation):
