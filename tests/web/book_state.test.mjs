@@ -30,6 +30,17 @@ test("without a pass, a day opens after the notice period and names the pass", (
   assert.equal(state.day.limits().earliest, state.hours.first);
 });
 
+for (const [chosen, noticeEnds, expected] of [
+  ["09:00-20:00", 18, "choice A1 18-20 other-hours"],
+  ["14:00-17:00", 18, "choice A1 18-21 other-hours"],
+  ["16:00-19:00", 18, "choice A1 16-19 refusal"],
+  ["14:00-17:00", 22, "choice A1 16-19 other-hours refusal"],
+])
+  test(`at 15:00 with a notice period until ${noticeEnds}:00, ${chosen} shows ${expected}`, () => {
+    const refusals = Array.from({ length: noticeEnds - 8 }, () => ({ code: "too-late-to-book" }));
+    assert.equal(shown(open({ date: SUNDAY, hours: chosen }, { limits: { refusals } })), expected);
+  });
+
 test("a favourite desk precedes her usual one", () => {
   const habits = { favourites: [{ space_id: "hq", seat_id: "A2" }], usualSeatId: "A3" };
   assert.equal(shown(open(AFTERNOON, { habits })), "choice A2 14-16");

@@ -97,16 +97,22 @@ export class Choice {
     return own && lengthOf(own) === lengthOf(hours) ? own : hours;
   }
 
-  /** Return the slots of a day that hold what is left of her hours, as {first, last}, or null if nothing is left. */
-  hoursOn(day) {
+  /**
+   * Return the slots of a day that hold what is left of her hours, as {first, last}, or null if nothing is left. The
+   * notice period is that of the seat in `row`, or of any desk.
+   */
+  hoursOn(day, row = -1) {
     if (!this.start) return null;
-    if (this.isPart) return day.between(this.start, this.end, day.earliest());
+    if (this.isPart) return day.between(this.start, this.end, day.earliest(row));
     const { ahead, date, slots, space } = day;
     const minutesLate = (slot) => minuteOf(clock(slot.starts_at)) - minuteOf(this.start);
-    const first = slots.findIndex(
+    const nearest = slots.findIndex(
       (slot, at) => at >= ahead && dateOf(slot.starts_at) === date && minutesLate(slot) > -space.slot_minutes,
     );
-    if (first < 0) return null;
+    if (nearest < 0) return null;
+    // Her own start stays, so that she reads why it is refused. A substitute must lie after the notice period.
+    const first = minutesLate(slots[nearest]) > 0 ? Math.max(nearest, day.earliest(row)) : nearest;
+    if (first === slots.length || slots[first].isOnLaterDate) return null;
     // Time that has passed is lost, but a space that opens later keeps her length.
     const minutesLeft = this.minutes - (first > 0 ? Math.max(0, minutesLate(slots[first])) : 0);
     return minutesLeft > 0 ? day.hoursFrom(first, minutesLeft) : null;

@@ -175,7 +175,7 @@ function drawChoices(form) {
   const countFree = (first, last) => seatsAt(form, first, last).length;
   const row = day.rowOf.get(booking.seat_id);
   if (!day.slots[form.hours?.last])
-    form.hours = choice.hoursOn(day) ?? day.firstFreeHours(countFree, row, choice.minutes);
+    form.hours = choice.hoursOn(day, row) ?? day.firstFreeHours(countFree, row, choice.minutes);
   const { hours } = form;
   if (!hours) {
     const text = day.slots.length ? translate("book.day-over") : closedText(space, day.date);

@@ -68,7 +68,7 @@ export class RoomSearch {
     this.day = day;
     this.hours =
       kept ||
-      this.choice.hoursOn(day) ||
+      this.choice.hoursOn(day, 0) ||
       day.firstFreeHours(
         (first, last) => this.rooms.some((row) => day.over(row, first, last) === "free"),
         0,
