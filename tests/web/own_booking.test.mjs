@@ -81,6 +81,17 @@ test("a fixed desk is shown, and named before a second desk", () => {
   assert.equal(shown(state), "choice A1 14-16 own-desk");
 });
 
+test("with one desk at a time, her booking leads to other hours, and a fixed desk to the refusal", () => {
+  const limits = { refusals: Array.from({ length: 8 }, () => ({ code: "seated-elsewhere" })) };
+  const state = open(AFTERNOON, { own, limits });
+  assert.equal(shown(state), "own A2 14-16 one-desk");
+  state.pressSeat(0);
+  assert.equal(shown(state), "choice A1 14-16 one-desk own-desk");
+  assert.equal(state.offer.isRefused, true);
+  const assigned = open({ ...AFTERNOON, desk: "hq/A1" }, { fixed: "A3", limits });
+  assert.equal(shown(assigned), "choice A1 14-16 refusal own-desk");
+});
+
 test("full hours name her overlapping booking and offer to move it", () => {
   const state = open({ hours: "15:00-17:00" }, { own, taken: [booking("A1", 8, 22), booking("A3", 8, 22)] });
   assert.equal(shown(state), "full own-desk");

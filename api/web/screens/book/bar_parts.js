@@ -67,6 +67,8 @@ function noteText(note, { member, state }) {
       return member?.week.otherHoursText(state.time);
     case "seated":
       return translate("book.seated");
+    case "one-desk":
+      return translate("book.one-desk");
     case "refusal":
       return reasonOf(note.refusal);
     case "elsewhere":

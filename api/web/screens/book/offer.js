@@ -36,7 +36,7 @@ import { bestDesk } from "./best_desk.js";
  * @typedef {Cells & { booking?: Booking }} OwnSeat a seat that she holds; a fixed desk has no booking
  *
  * @typedef {{ kind: "day-over", date: string }
- *   | { kind: "other-hours" | "usual-hours" | "seated" }
+ *   | { kind: "other-hours" | "usual-hours" | "seated" | "one-desk" }
  *   | { kind: "other-desk", wantedId: string, isLost: boolean, offeredId?: string }
  *   | { kind: "refusal", refusal: object }
  *   | { kind: "elsewhere", booking: Booking }
@@ -56,6 +56,14 @@ export const isDesk = (day, row) => !day.rows[row].seat.capacity;
 const contains = (outer, inner) => outer.first <= inner.first && inner.last <= outer.last;
 
 /**
+ * Return whether her booking rules out another desk. The general refusal would advise her to cancel it, which a deadline
+ * may forbid, or to give away a fixed desk.
+ * @type {(refusal: { code?: string } | null, ownDesks: OwnSeat[]) => boolean}
+ */
+const forbidsSecondDesk = (refusal, ownDesks) =>
+  refusal?.code === "seated-elsewhere" && ownDesks.some(({ booking }) => booking);
+
+/**
  * Return the user's own desk if it covers her hours and she has picked no other. Otherwise return her picked desk if it
  * is free, or else the best other desk, or else that none is free.
  * @param {Situation} situation
@@ -67,7 +75,10 @@ export function offerFor(situation) {
   const pickedRow = deskRows.find((row) => day.rows[row].seat.id === pickedId);
   const ownDesks = ownDesksOf(situation);
   const covering = ownDesks.find((own) => contains(own, hours) && own.row === (pickedRow ?? own.row));
-  if (covering) return { mode: "own", own: covering, notes: [...timeNotes(situation), { kind: "seated" }] };
+  if (covering) {
+    const kind = forbidsSecondDesk(day.refusal(hours.first, hours.last), [covering]) ? "one-desk" : "seated";
+    return { mode: "own", own: covering, notes: [...timeNotes(situation), { kind }] };
+  }
 
   const keepsDesk = pickedRow !== undefined && day.isVacant(pickedRow, hours.first, hours.last);
   const row = keepsDesk ? pickedRow : bestRow(situation, [pickedId, offeredId]);
@@ -170,7 +181,9 @@ function deskNotes(situation, offeredRow) {
  * Name the limit that forbids the booking, or else the user's booking in another space at that time.
  * @type {(situation: Situation, refusal: object | null) => Note[]}
  */
-function limitNotes({ bookings, day, hours, whom }, refusal) {
+function limitNotes(situation, refusal) {
+  const { bookings, day, hours, whom } = situation;
+  if (forbidsSecondDesk(refusal, ownDesksOf(situation))) return [{ kind: "one-desk" }];
   if (refusal) return [{ kind: "refusal", refusal }];
   const time = day.place(0, hours.first, hours.last);
   const booking = bookings.find((own) => own.space_id !== day.space.id && overlaps(own, time));
