@@ -69,6 +69,28 @@ async def test_past_the_deadline_move_here_is_offered_only_for_all_booked_hours(
     await expect(page.locator(".toast.ok")).to_contain_text("Desk A1")
 
 
+@pytest.mark.parametrize("is_one_desk", [True, False])
+async def test_move_offered_by_book_states_its_own_cost_and_its_terms(node, open_page, is_one_desk):
+    admin, alice = await node.admin(), await node.user()
+    await set_policy(
+        node, passes_required=True, desks_by_hour=True, approval_minutes=60, one_seat_at_a_time=is_one_desk
+    )
+    grant = {"user_id": await id_of(node, alice), "unit": "desk_hour", "amount": 2}
+    await called(node, admin, "/api/v1/admin/passes", grant)
+    await booked(node, alice, "A1", TUESDAY, 10)
+    page = await own_screen(
+        node, open_page, f"book?space=hq&date={TUESDAY}&hours=10:00-13:00", device="phone"
+    )
+    offer = bar(page).locator(".book-move")
+    await expect(offer).to_contain_text("Not enough passes: this costs 2 h of desk time")
+    await expect(offer.get_by_role("button")).to_be_disabled()
+    await expect(bar(page).get_by_text("needs staff approval")).to_have_count(1)
+    await called(node, admin, "/api/v1/admin/passes", grant)
+    await expect(offer).to_contain_text("Costs 2 h of desk time. Balance: 3 h of desk time.")
+    await expect(offer.get_by_role("button")).to_be_enabled()
+    await expect(bar(page)).not_to_contain_text("Not enough passes")
+
+
 @pytest.mark.parametrize(
     ("policy", "first_line"),
     [

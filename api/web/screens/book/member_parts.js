@@ -4,7 +4,7 @@
 import { previewSeries } from "../mine/series.js";
 import { bookRoom } from "../rooms/booking.js";
 import { Member } from "./member.js";
-import { joinWaitlist, ownView } from "./own_booking.js";
+import { joinWaitlist, moveOffer, ownView } from "./own_booking.js";
 import { seriesView, showRefusal, showResponse } from "./results.js";
 import { ticketView } from "./ticket.js";
 
@@ -12,6 +12,7 @@ export default {
   bookRoom,
   joinWaitlist,
   Member,
+  moveOffer,
   ownView,
   previewSeries,
   seriesView,

@@ -1,11 +1,11 @@
 // The action bar's views of a desk on offer, of full hours, and of a request without an answer.
 
+import { memberParts } from "../../lib/bundles.js";
 import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { dateOf, hoursName } from "../../lib/time.js";
 import { busy, button } from "../../lib/ui.js";
-import { mayMove } from "../mine/terms.js";
 import { costLine, waitlistCostText } from "../passes/cost.js";
 import { closeButton, noteLine, noteTexts, title } from "./bar_parts.js";
 import { otherSpaces } from "./finder.js";
@@ -68,8 +68,8 @@ export function deskView(offer, context) {
       hasOptions && ownerChoice(context),
       confirm,
       notes,
-      moveButton(offer, context),
       cost?.node,
+      offer.move && memberParts.moveOffer(offer.move, context, terms),
       neighbour(context),
     ],
     folded: hasTeam ? [] : extras,
@@ -83,24 +83,6 @@ export function deskView(offer, context) {
  */
 const warnings = ({ notes }, place, context) =>
   [...noteTexts(notes, context), passNeededText(place)].filter(Boolean).map((text) => noteLine(text, "warn"));
-
-/**
- * Build the button that moves the user's overlapping booking to the chosen hours, if its deadline allows that.
- * @type {(offer: Verdict, context: Context) => HTMLElement | null}
- */
-function moveButton({ move }, { actions }) {
-  if (!move || !mayMove(move.booking, move.place)) return null;
-  const { booking, place } = move;
-  const text =
-    place.seat_id === booking.seat_id
-      ? translate("book.move-hours", { hours: hoursName(place.starts_at, place.ends_at) })
-      : translate("book.move-here");
-  return el(
-    "div",
-    { class: "book-options book-move" },
-    button(text, () => actions.confirm(place, booking)),
-  );
-}
 
 /**
  * Build a deputy's dropdown of the people for whom she may book.
@@ -155,7 +137,7 @@ export function fullView(offer, context) {
     heading,
     closeButton(context),
     warnings(offer, time, context),
-    moveButton(offer, context),
+    offer.move && memberParts.moveOffer(offer.move, context),
     el("div", { class: "book-options" }, captioned("book.free-here", offer.otherHours.map(hoursButton))),
     spaceButtons(context),
     !offer.isRefused && waitButtons(context),

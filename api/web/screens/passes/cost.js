@@ -1,6 +1,6 @@
 // Pass information for other screens: a booking's cost before it is confirmed.
 
-import { el } from "../../lib/dom.js";
+import { el, findAll } from "../../lib/dom.js";
 import { follow } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { amountText, isPerDate, shortageText } from "../../lib/pass_amounts.js";
@@ -10,9 +10,11 @@ import { user } from "../../lib/session.js";
 import { spaceOf } from "../../lib/spaces.js";
 import { contactText } from "../../lib/ui.js";
 
-// Refetches the newest cost line, which is the only one in view.
-let refreshCost = () => {};
-follow(["deskraft.passes"], () => refreshCost());
+/** The function that refetches a cost line, by the line's element. */
+const refreshers = new WeakMap();
+follow(["deskraft.passes"], () => {
+  for (const node of findAll(document, "[data-cost]")) refreshers.get(node)?.();
+});
 
 export const requiresPasses = (space) =>
   [
@@ -61,7 +63,7 @@ export function costLine(spaceId, { onCost = (_cost, _place) => {}, onUnaffordab
   const node = el("p", { class: "book-note", data: { cost: "passes" }, role: "status", text: "\u00a0" });
   let latest = 0;
   async function update(place, repeats = false) {
-    refreshCost = () => node.isConnected && update(place, repeats);
+    refreshers.set(node, () => update(place, repeats));
     latest += 1;
     const mine = latest;
     const cost = place.seat_id && (await costOf(spaceId, place));
