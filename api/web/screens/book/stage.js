@@ -104,6 +104,7 @@ export class Stage {
       if (hasNewList || isUnlisted) this.filter();
       else this.update();
     }
+    if (cause === "dismissal") this.openPlan(); // A reloaded ticket has hidden the plan until now.
     this.showSending(offer.mode === "pending" ? cells : null);
   }
 
