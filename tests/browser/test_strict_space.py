@@ -86,7 +86,7 @@ async def test_move_offered_by_book_states_its_own_cost_and_its_terms(node, open
     await expect(offer.get_by_role("button")).to_be_disabled()
     await expect(bar(page).get_by_text("needs staff approval")).to_have_count(1)
     await called(node, admin, "/api/v1/admin/passes", grant)
-    await expect(offer).to_contain_text("Costs 2 h of desk time. Balance: 3 h of desk time.")
+    await expect(offer).to_contain_text("The move · Costs 2 h of desk time. Balance: 3 h of desk time.")
     await expect(offer.get_by_role("button")).to_be_enabled()
     await expect(bar(page)).not_to_contain_text("Not enough passes")
 

@@ -55,9 +55,13 @@ export const costOf = (spaceId, place) => api.get(spacePath(spaceId, "cost"), pl
 /**
  * Build the line that shows a booking's cost, or return null if the space requires no passes. `update({seat_id,
  * starts_at, slots, user_id, booking_id}, repeats)` fetches and shows the cost. `onCost(cost, place)` is
- * then called, with a falsy cost if none is known, and `onUnaffordable` too if the passes do not cover it.
+ * then called, with a falsy cost if none is known, and `onUnaffordable` too if the passes do not cover it. `prefix`
+ * tells the line apart from another beside it.
  */
-export function costLine(spaceId, { onCost = (_cost, _place) => {}, onUnaffordable = () => {} } = {}) {
+export function costLine(
+  spaceId,
+  { onCost = (_cost, _place) => {}, onUnaffordable = () => {}, prefix = "" } = {},
+) {
   const space = spaceOf(spaceId);
   if (!user() || !space || !requiresPasses(space)) return null;
   const node = el("p", { class: "book-note", data: { cost: "passes" }, role: "status", text: "\u00a0" });
@@ -68,7 +72,7 @@ export function costLine(spaceId, { onCost = (_cost, _place) => {}, onUnaffordab
     const mine = latest;
     const cost = place.seat_id && (await costOf(spaceId, place));
     if (mine !== latest) return;
-    node.textContent = cost ? costText(cost, repeats) : "\u00a0";
+    node.textContent = cost ? prefix + costText(cost, repeats) : "\u00a0";
     if (cost && !cost.affordable && !place.user_id) node.append(contactText(space));
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);
     onCost(cost, place);
