@@ -102,7 +102,10 @@ class MyWeekView(Struct, frozen=True):
     days: list[WeekDayView]
     has_habit: Annotated[
         bool,
-        Meta(description="Most of the member's recent days here, and at least two, have their usual hours."),
+        Meta(
+            description="Most of the member's recent days here, and at least two, have their usual hours. "
+            "With fewer than two days here, the days in all spaces count."
+        ),
     ] = False
     has_colleagues: Annotated[
         bool,

@@ -107,3 +107,17 @@ async def test_fixed_desk_moves_the_week_to_its_space_only_once_it_begins(office
     await office.post("/api/v1/spaces/berlin/assignments", assignment, status=201)
     assert (await office.get(WEEK, office.alice))["space_id"] == "hq"
     assert (await office.get(f"{WEEK}?date={office.day(58)}", office.alice))["space_id"] == "berlin"
+
+
+async def test_habit_holds_in_a_second_office_until_two_days_there_show_none(office: Office) -> None:
+    async def habit_in_berlin() -> tuple[bool, int]:
+        week = await office.get(f"{WEEK}?space_id=berlin", office.bob)
+        return week["has_habit"], week["regular_days"]
+
+    for ahead in (1, 2, 3):
+        await office.book(ahead, 9, "A1", token=office.bob, slots=8)
+    assert await habit_in_berlin() == (True, 0)
+    await office.book(8, 12, "D1", token=office.bob, space_id="berlin")
+    assert await habit_in_berlin() == (True, 1)
+    await office.book(9, 15, "D1", token=office.bob, space_id="berlin")
+    assert await habit_in_berlin() == (False, 1)

@@ -40,7 +40,7 @@ class Habit:
     hours: Hours | None
     hours_by_weekday: dict[int, Hours]  # Only the weekdays whose hours repeat; Monday is 0.
     is_regular: bool  # Most of the bookings repeat their day's usual hours.
-    regular_days: int = 0  # The number of dates with their day's usual hours.
+    regular_days: int = 0  # The number of dates in this space with their day's usual hours.
     is_from_elsewhere: bool = False
 
     def hours_on(self, day: date) -> Hours | None:
@@ -52,6 +52,7 @@ class Habit:
 class _Visit:
     day: date
     hours: Hours
+    space_id: str
     seat_id: str
     decision_id: str  # The id of the booking's series, or else of the booking.
 
@@ -103,32 +104,34 @@ def _coming_series_dates(state: State, user_id: str, now_cell: int) -> list[Book
 
 def habit_of(state: State, space: Space, desks: list[Booking], is_listed: Callable[[str], bool]) -> Habit:
     """Return the habit that `recent_desks` show in a space. The usual desk is one whose id satisfies `is_listed`."""
-    desks_here = [desk for desk in desks if desk.space_id == space.id]
-    visits = [_visit(state, desk) for desk in desks_here or desks if desk.space_id in state.spaces.by_id]
-    if not visits:
+    everywhere = [_visit(state, desk) for desk in desks if desk.space_id in state.spaces.by_id]
+    if not everywhere:
         return Habit(seat_id="", hours=None, hours_by_weekday={}, is_regular=False)
-    decisions = dict.fromkeys((visit.decision_id, visit.hours) for visit in visits)
-    usual_hours = _most_frequent(hours for _, hours in decisions)
-    by_weekday = _hours_by_weekday(visits)
-    if not desks_here:
-        return Habit(
-            seat_id="",
-            hours=usual_hours,
-            hours_by_weekday=by_weekday,
-            is_regular=False,
-            is_from_elsewhere=True,
-        )
-    regular_days = {
-        visit.day for visit in visits if visit.hours == by_weekday.get(visit.day.weekday(), usual_hours)
-    }
-    all_days = {visit.day for visit in visits}
+    here = [visit for visit in everywhere if visit.space_id == space.id]
+    is_new_here = len({visit.day for visit in here}) < MIN_REPEATS
     return Habit(
-        seat_id=_usual_seat([visit for visit in visits if is_listed(visit.seat_id)]),
-        hours=usual_hours,
-        hours_by_weekday=by_weekday,
-        is_regular=len(regular_days) >= MIN_REPEATS and len(regular_days) > len(all_days) / 2,
-        regular_days=len(regular_days),
+        seat_id=_usual_seat([visit for visit in here if is_listed(visit.seat_id)]),
+        hours=_usual_hours(here or everywhere),
+        hours_by_weekday=_hours_by_weekday(here or everywhere),
+        is_regular=_is_regular(everywhere if is_new_here else here),
+        regular_days=_regular_days(here) if here else 0,
+        is_from_elsewhere=not here,
     )
+
+
+def _usual_hours(visits: list[_Visit]) -> Hours:
+    decisions = dict.fromkeys((visit.decision_id, visit.hours) for visit in visits)
+    return _most_frequent(hours for _, hours in decisions)
+
+
+def _regular_days(visits: list[_Visit]) -> int:
+    usual, by_weekday = _usual_hours(visits), _hours_by_weekday(visits)
+    return len({visit.day for visit in visits if visit.hours == by_weekday.get(visit.day.weekday(), usual)})
+
+
+def _is_regular(visits: list[_Visit]) -> bool:
+    regular_days = _regular_days(visits)
+    return regular_days >= MIN_REPEATS and regular_days > len({visit.day for visit in visits}) / 2
 
 
 def _visit(state: State, desk: Booking) -> _Visit:
@@ -139,6 +142,7 @@ def _visit(state: State, desk: Booking) -> _Visit:
     return _Visit(
         day=start.date(),
         hours=hours_between(start.hour * 60 + start.minute, end.hour * 60 + end.minute),
+        space_id=desk.space_id,
         seat_id=desk.seat_id,
         decision_id=desk.id if series is None else series.id,
     )
