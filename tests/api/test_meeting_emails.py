@@ -343,3 +343,18 @@ async def test_erasing_organiser_cancels_series_in_attendee_calendars(team):
     assert (await erase(team.node, team.tokens["alice"])).status == 204
     assert await team.mails() == {"bob": 1, "vera": 1}
     assert team.calendars["bob"].appointments == team.calendars["vera"].appointments == []
+
+
+@pytest.mark.parametrize(("grace", "opening"), [(0, "A staff member marked"), (15, "no check-in on time")])
+async def test_no_show_email_blames_a_missed_check_in_only_if_the_timer_released_it(team, grace, opening):
+    await team.send("post", f"{ROOMS}/checkin", {"grace_minutes": grace}, "admin")
+    path = await team.book()
+    start = datetime.fromisoformat((await team.get(path))["starts_at"])
+    await team.wait(start.timestamp() - team.node.replica.now_ms() / 1000)
+    for _ in range(20):  # One leap would count as an outage, which restarts the grace period.
+        team.fire_timers()
+        team.node.replica.advance(60)
+    if not grace:
+        await team.node.post(f"{path}/no-show", {}, await team.node.admin())
+    await team.mails()
+    assert opening in team.last["alice"].body("plain")

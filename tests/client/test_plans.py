@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.client.fake import BOOKING, SPACE, FakeNode, no_content, ok, problem
 from tests.client.support.cli import ALTERNATIVE, Shell, shell
 
@@ -154,3 +156,10 @@ def test_cli_checks_in_and_sets_check_in_grace_period(shell: Shell, node: FakeNo
     assert "15 minutes" in shell("grace", "hq", "15").stdout
     assert "No check-in is needed" in shell("grace", "hq", "0").stdout
     assert node.asked("POST /api/v1/admin/spaces/hq/checkin")[0].body == {"grace_minutes": 15}
+
+
+@pytest.mark.parametrize("command", ["checkin", "no-show", "free", "note"])
+def test_hint_about_a_cancelled_booking_has_its_command(shell: Shell, node: FakeNode, command: str) -> None:
+    shell("login", "ada")
+    node.on(f"POST /api/v1/bookings/b1/{command}", problem(409, "booking-cancelled"))
+    assert "What happened to it: deskraft steps b1" in shell(command, "b1").stderr

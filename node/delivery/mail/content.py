@@ -134,6 +134,8 @@ def about(event: Event, state: State, reader: Reader, dates: Sequence[Booking] =
             openings = texts.cancelled[1], texts.cancelled_by_deputy, texts.cancelled_for_you
             opening = _by_whom(state, by, booking, *openings)
             return email("cancelled", texts.cancelled[0], opening, reason=reason)
+        case BookingReleased(booking=booking) if _is_released_by_staff(state, booking):
+            return email("released", texts.released[0], texts.released_by_staff)
         case BookingReleased():
             return email("released", *texts.released)
         case BookingAffected(reason=reason):
@@ -168,6 +170,12 @@ def is_restored(state: State, booking: Booking) -> bool:
     index, _, position = booking.revision.partition(".")
     revisions = booking.revision, f"{index}.{int(position) + 1}"
     return any(step.kind == "reinstated" and step.revision in revisions for step in state.history_of(booking))
+
+
+def _is_released_by_staff(state: State, booking: Booking) -> bool:
+    """Return whether staff, and not the check-in timer, released this revision of the booking."""
+    steps = state.bookings.history_of(booking)
+    return any(step.revision == booking.revision and step.by_user_id for step in steps)
 
 
 def _running_out(event: SeriesEnding, state: State, reader: Reader) -> MailContent | None:

@@ -35,6 +35,7 @@ class Words(NamedTuple):
     cancelled_for_you: str
     cancelled_by_deputy: str
     released: tuple[str, str]
+    released_by_staff: str
     requested: tuple[str, str]
     waits: str
     approved: tuple[str, str]
@@ -92,6 +93,7 @@ WORDS: dict[Language, Words] = {
         cancelled_for_you="A staff member cancelled your booking.",
         cancelled_by_deputy="Your booking was cancelled by someone you authorised.",
         released=("Released: {what}", "You did not check in on time, so your desk was released."),
+        released_by_staff="A staff member marked your booking as a no-show and released it. If that is a mistake, contact the front desk.",
         requested=("Waiting for approval: {what}", "Your booking needs staff approval. We will hold the desk in the meantime."),
         waits="The booking needs staff approval. We will hold the desk in the meantime.",
         approved=("Approved: {what}", "Your booking has been approved."),
@@ -157,6 +159,7 @@ WORDS: dict[Language, Words] = {
         cancelled_for_you="Сотрудник отменил вашу бронь.",
         cancelled_by_deputy="Вашу бронь отменил человек, которому вы доверили бронирование.",
         released=("Бронь снята: {what}", "Вы не отметились вовремя, поэтому бронь снята."),
+        released_by_staff="Сотрудник отметил неявку и снял вашу бронь. Если это ошибка, обратитесь на ресепшен.",
         requested=("Ждёт подтверждения: {what}", "Вашу бронь должен подтвердить сотрудник. До его ответа место остаётся за вами."),
         waits="Бронь должен подтвердить сотрудник. До его ответа место остаётся за вами.",
         approved=("Подтверждено: {what}", "Ваша бронь подтверждена."),

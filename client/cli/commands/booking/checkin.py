@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 import click
@@ -25,7 +26,8 @@ def checkin(booking_id: str) -> None:
     Example:
       deskraft checkin 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    booking = context.run(lambda client: client.check_in(booking_id), explain=hints.advise)
+    explain = partial(hints.advise, booking=booking_id)
+    booking = context.run(lambda client: client.check_in(booking_id), explain)
     context.show(booking, f"Checked in: {booking.seat_label} in {booking.space_id}")
 
 
@@ -41,7 +43,8 @@ def no_show(booking_id: str) -> None:
     Example:
       deskraft no-show 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    booking = context.run(lambda client: client.mark_no_show(booking_id), explain=hints.advise)
+    explain = partial(hints.advise, booking=booking_id)
+    booking = context.run(lambda client: client.mark_no_show(booking_id), explain)
     result = "No-show" if booking.status == "released" else "Cancelled, because the seat was not usable"
     context.show(booking, f"{result}: {booking.seat_label} in {booking.space_id}")
 
@@ -58,7 +61,8 @@ def free(booking_id: str) -> None:
     Example:
       deskraft free 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
-    booking = context.run(lambda client: client.free_seat(booking_id), explain=hints.advise)
+    explain = partial(hints.advise, booking=booking_id)
+    booking = context.run(lambda client: client.free_seat(booking_id), explain)
     context.show(booking, f"Freed: {booking.seat_label} in {booking.space_id}")
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import click
 
 from deskraft.client.cli import completion, context, hints
@@ -26,5 +28,6 @@ def note(booking_id: str, text: str, subject: bool) -> None:
       deskraft note 019ab0c2-7f3e-7d55-9c1e-0d1f2a3b4c5d
     """
     field = "subject" if subject else "note"
-    booking = context.run(lambda client: client.write_note(booking_id, **{field: text}), explain=hints.advise)
+    explain = partial(hints.advise, booking=booking_id)
+    booking = context.run(lambda client: client.write_note(booking_id, **{field: text}), explain)
     context.show(booking, f"{field.capitalize()}: {text}" if text else f"The {field} is removed.")
