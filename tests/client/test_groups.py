@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from tests.client.fake import FakeNode, ok, problem
+from tests.client.fake import FakeNode, no_content, ok, problem
 from tests.client.support.cli import Shell, shell
 from tests.client.support.spaces import HQ, MANAGED, SPACE, change, good
 from tests.client.support.users import ANN, USERS, deskraft
@@ -139,3 +139,11 @@ def test_cli_warns_when_change_lets_users_book_without_prepaid_passes(
     ):
         assert "Warning: annie pays nothing." in deskraft(*line).stderr
         assert json.loads(deskraft(*line, "--json").stdout)["warnings"][0]["code"] == "books-without-passes"
+
+
+def test_cli_shows_the_users_warnings_after_an_empty_response(deskraft: Shell, node: FakeNode) -> None:
+    warning = {"code": "desks-by-day", "detail": "annie pays days.", "space_id": "hq"}
+    node.on(f"GET {USERS}", ok({"items": [ANN], "next": None}))
+    node.on(f"GET {USERS}/u-1", ok(ANN), ok(ANN | {"warnings": [warning]}))
+    node.on(f"POST {USERS}/u-1/limits", no_content)
+    assert "Warning: annie pays days." in deskraft("user", "limit", "annie", "hq", "--passes-required").stderr

@@ -116,14 +116,14 @@ def test_assumed_unit_is_a_question_on_a_terminal_and_a_warning_in_a_script(
     file.write_text("login,Hours\nann,10\n", encoding="utf-8")
     route = "POST /api/v1/admin/passes/import"
     warned = ok(
-        NOTHING | {"warnings": [WRONG[0] | {"question": "unit", "choices": ["room_hour", "desk_hour"]}]}
+        NOTHING | {"warnings": [WRONG[0] | {"question": "plain-unit", "choices": ["room_hour", "desk_hour"]}]}
     )
     node.on(route, warned, warned, ok(NOTHING))
-    assert "[--answer unit=room_hour|desk_hour]" in deskraft("import", "passes", str(file)).stderr
+    assert "[--answer plain-unit=room_hour|desk_hour]" in deskraft("import", "passes", str(file)).stderr
     monkeypatch.setattr("deskraft.client.cli.commands.spaces.table_reading.is_interactive", lambda: True)
     assert deskraft("import", "passes", str(file), typed="desk_hour\n").exit_code == 0
     _, trial, final = node.asked(route)
-    assert (trial.query["dry_run"], final.body["answers"]) == ("true", {"unit": "desk_hour"})
+    assert (trial.query["dry_run"], final.body["answers"]) == ("true", {"plain-unit": "desk_hour"})
 
 
 def test_export_writes_private_csv_with_bom_or_xlsx(deskraft: Shell, node: FakeNode, tmp_path: Path) -> None:

@@ -12,6 +12,9 @@ from deskraft.api.spaces.imports.reader.table import Row
 from deskraft.api.spaces.imports.reader.vocabulary import meaning
 from deskraft.statemachine.booking.passes.units import UNITS, Unit
 
+# This is not the question `unit`, because programs that answer that one rely on plain amounts keeping their unit.
+PLAIN_UNIT_QUESTION = "plain-unit"
+
 _AMOUNT_FIELDS = {
     "amount": None,
     "desk_days": "day",
@@ -38,7 +41,7 @@ def amount_columns(row: Row) -> list[str]:
 def quantity_of(row: Row, column: str, *, sells_desk_hours: bool) -> Quantity:
     """Read an amount. Raises `LineError`.
 
-    Plain hours are room hours, and a plain number is days. Where desk hours are sold, the answer to the question `unit` decides.
+    Plain hours are room hours, and a plain number is days. Where desk hours are sold, the answer to `plain-unit` decides.
     """
     match = _QUANTITY.fullmatch(row.get(column))
     if match is None or (match["unit"] and meaning("pass_unit", match["unit"]) is None):
@@ -46,13 +49,13 @@ def quantity_of(row: Row, column: str, *, sells_desk_hours: bool) -> Quantity:
     choices = _possible_units(row, column, match["unit"])
     if not (sells_desk_hours and _may_hold_desk_hours(row, column)):
         choices = choices[:1]
-    choices = tuple(unit for unit in choices if unit == row.answer("unit")) or choices
+    choices = tuple(unit for unit in choices if unit == row.answer(PLAIN_UNIT_QUESTION)) or choices
     try:
         amount = stored_amount(choices[0], float(match["number"].replace(",", ".")))
     except ValueError:
         error = _invalid_amount(row, column)
         could_be_hours = "day" in choices and len(choices) > 1
-        raise (error.asking("unit", *choices) if could_be_hours else error) from None
+        raise (error.asking(PLAIN_UNIT_QUESTION, *choices) if could_be_hours else error) from None
     return Quantity(choices[0], amount, choices if len(choices) > 1 else ())
 
 
@@ -81,7 +84,7 @@ def _possible_units(row: Row, column: str, cell_unit: str) -> tuple[Unit, ...]:
 
 
 def _may_hold_desk_hours(row: Row, column: str) -> bool:
-    """Return whether the question `unit` is about this column. A table has one such column at most."""
+    """Return whether the question `plain-unit` is about this column. A table has one such column at most."""
     fields = row.table.header.fields
     if "desk_hours" in fields:
         return False

@@ -42,12 +42,12 @@ function lineText({ code, value, detail }) {
   return knows(`admin.line.${code}`) ? t(`line.${code}`, { value }) : detail;
 }
 
-/** Return whether a line asks for the unit of passes. The page needs an answer even where a script only gets a warning. */
-export const asksUnit = (line) => line.question === "unit";
+/** Return whether a line asks for the unit of plain amounts. The page needs an answer even where a script only gets a warning. */
+export const asksUnit = (line) => line.question === "plain-unit";
 
 function questionText(line) {
   if (line.question === "spent-passes") return t("file.spentPasses");
-  if (asksUnit(line) && line.code !== "ambiguous-unit") return t("line.unit-assumed");
+  if (asksUnit(line)) return t("line.unit-assumed");
   return `${placeOf(line)}: ${lineText(line)}`;
 }
 

@@ -83,7 +83,8 @@ def _limit(who: str, change: Callable[[OwnLimits], OwnLimits], message: str) -> 
         limits = change((await client.people.user(user_id)).limits)
         warnings: list[PolicyWarning] = []
         await client.people.set_limits(user_id, limits, on_warning=warnings.append)
-        return limits, warnings
+        # The response leaves out `desks-by-day` if that is the only warning.
+        return limits, warnings or (await client.people.user(user_id)).warnings
 
     limits, warnings = context.run(work, explain=hints.advise)
     result = asdict(limits) | {"warnings": warnings} if warnings else limits

@@ -181,7 +181,7 @@ def import_(
         options = table_reading.with_saved_answers(options, answers_file)
     if what == "passes" and table_reading.is_interactive():
         preview = context.run(partial(work, dry_run=True), explain)
-        questions = [line for line in preview.warnings if line.question == "unit"]
+        questions = [line for line in preview.warnings if line.question == "plain-unit"]
         options = table_reading.prompt_for_answers(questions, options)
     while True:
         result = context.run(attempt, explain)
@@ -194,7 +194,7 @@ def import_(
     table_reading.with_saved_answers(table_reading.by_heading(options, result.reading), answers_file)
     table_reading.report(result)
     summary = table_reading.summary(result, of_people=what == "people")
-    if what == "passes" and (unit := options.answers.get("unit")):
+    if what == "passes" and (unit := options.answers.get("plain-unit")):
         summary.append(f"Your answer for amounts of an unclear unit: {unit}.")
     if invite and not dry_run:
         invitations = _invite(language, summary)
