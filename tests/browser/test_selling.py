@@ -230,3 +230,36 @@ async def test_import_of_plain_hours_waits_for_their_unit(node, page):
     await expect(page.locator(".table-report .good")).to_be_visible()
     await booked(node, alice, "A1", MONDAY, 10, 2)
     assert await balance_of(node, alice) == (10, 8, None)
+
+
+async def test_invited_walk_in_and_the_front_desk_type_her_name_only_once(node, page, open_page):
+    await sell_hours(node)
+    await set_clock(page, node)
+    await page.evaluate(f"location.hash = '#/desk?space=hq&date={MONDAY}'")
+    await page.get_by_role("button", name="New booking").click()
+    dialog = page.locator("dialog[open]")
+    await dialog.locator("[name=who]").fill("Wera")
+    await dialog.get_by_role("button", name="Register or invite").click()
+    await dialog.locator("[name=display_name]").fill("Vera Orlova")
+    async with page.expect_response("**/admin/invitations") as invited:
+        await dialog.locator("[name=display_name]").press("Enter")
+    await dialog.get_by_role("button", name="Done").click()
+    phone = await open_page((await (await invited.value).json())["url"], language="en")
+    await expect(phone.locator("main [name=display_name]")).to_have_value("Vera Orlova")
+    await phone.locator("main [name=username]").fill("vo1")
+    await phone.locator("main [type=password]").fill("plum tree window")
+    await phone.keyboard.press("Enter")
+    await expect(dialog.get_by_role("radio", name="Vera Orlova vo1")).to_be_checked()
+    await expect(page.get_by_role("button", name="Sell and book")).to_be_visible()
+
+
+async def test_saving_a_persons_limits_without_hourly_desks_warns(node, page):
+    await show(page, f"people?id={await id_of(node, await sell_hours(node))}")
+    await page.locator("li[data-space=hq] button").click()
+    dialog = page.locator("dialog[open]")
+    await dialog.get_by_label("Charge desks by the hour").uncheck()
+    await dialog.get_by_label("One desk per person at a time").check()
+    async with page.expect_response("**/limits") as saved:
+        await dialog.get_by_role("button", name="Save").click()
+    assert (await saved.value).status == 204
+    await expect(page.get_by_text("Desks cost days, not hours, for: alice")).to_be_visible()

@@ -10,10 +10,15 @@ import { invite } from "../admin/invitations.js";
 /**
  * Invite the person, which only administrators can do. Other staff get the address at which people register themselves.
  * @param {string} name
- * @returns {Promise<unknown>} resolves when the dialogs have closed
+ * @returns {Promise<string>} the name to look for, which the invitation may have corrected
  */
 export async function offerAccount(name) {
-  if (isAdmin()) return invite(name);
+  if (isAdmin()) return (await invite(name))?.display_name ?? name;
+  await explainRegistration();
+  return name;
+}
+
+async function explainRegistration() {
   const { registration } = await authOptions();
   const title = translate("desk.newAccount");
   const send = translate("book.finish");
