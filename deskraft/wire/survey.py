@@ -40,6 +40,7 @@ class Survey:
             member.id for member in self.members if self._votes(member) is None and member.id not in self.up
         ]
         self.majority = _majority(len(self.voters))
+        self.slow_links = self._slow_links()
         self.not_serving = self._named_in(lambda condition: condition.not_serving)
         self.lacking_time_zones = self._named_in(lambda condition: condition.lacking_time_zones)
         self.wrong_clocks = self._named_in(lambda condition: condition.wrong_clocks)
@@ -84,14 +85,19 @@ class Survey:
         One well-connected voter is not enough, because a voter with a longer log refuses to elect it. So there must be a
         group in which each voter has links to a majority: the one with the longest log then wins.
         """
-        connected = {voter for voter in voters if len(voters - self.unlinked_from(voter)) >= majority}
+        bad_links = self.broken_links | self.slow_links
+        connected = {voter for voter in voters if len(voters - _other_ends(bad_links, voter)) >= majority}
         if connected != voters:
             return self._can_book(connected, majority)
         return bool(voters - self.lacking_time_zones)
 
     def unlinked_from(self, node_id: str) -> set[str]:
         """Return the running nodes to which a running node has no working link."""
-        return {end for link in self.broken_links if node_id in link for end in link} - {node_id}
+        return _other_ends(self.broken_links, node_id)
+
+    def far_from(self, node_id: str) -> set[str]:
+        """Return the followers to which a follower's link is too slow for an election."""
+        return _other_ends(self.slow_links, node_id)
 
     def has_leader(self) -> bool:
         """Return whether a leader is known, is up, and has not stepped down."""
@@ -122,6 +128,7 @@ class Survey:
             "behind": (self.lag(member) or 0) > LAG_ENTRIES,
             "not-serving": member.id in self.not_serving,
             "link": bool(unlinked & self.up),
+            "slow-link": bool(self.far_from(member.id)),
             "time-zone": member.id in self.lacking_time_zones,
             "disk-low": member.disk_low,
             "clock": member.id in self.wrong_clocks,
@@ -137,6 +144,12 @@ class Survey:
                 if not peer.reachable and peer.id in self.statuses:
                     links.add(frozenset((node_id, peer.id)))
         return links
+
+    def _slow_links(self) -> set[frozenset[str]]:
+        """Return the slow links that an election may need. The leader's are not among them: it needs no election while it runs."""
+        followers = (self.voters & self.up) - {self.newest.leader_id}
+        links = (link for condition in self.conditions.values() for link in condition.slow_links)
+        return {frozenset(link) for link in links if followers.issuperset(link)}
 
     def _named_in(self, listed: Callable[[ConditionView], list[str]]) -> set[str]:
         """Return the nodes in one list of the conditions. A node's own condition decides, because its peers' are older."""
@@ -170,6 +183,10 @@ class Survey:
             return True  # The node runs, and its link to the leader is not among the broken ones.
         peers = (peer for other in self.statuses.values() for peer in other.members)
         return any(peer.id == member.id and peer.reachable for peer in peers)
+
+
+def _other_ends(links: set[frozenset[str]], node_id: str) -> set[str]:
+    return {end for link in links if node_id in link for end in link} - {node_id}
 
 
 def _recency(status: ClusterStatus) -> tuple[int, bool, bool, int]:

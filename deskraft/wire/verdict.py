@@ -29,6 +29,7 @@ _PROBLEMS = {
     "disk-low": "is low on disk space",
     "not-serving": "runs but fails requests",
     "link": "has no working link to {peers}",
+    "slow-link": "reaches {peers} too slowly for an election",
     "time-zone": "lacks the time zone of a space",
     "clock": "has a wrong clock",
 }
@@ -49,7 +50,8 @@ def verdict_of(
     for member in survey.members:
         if kind := survey.problem(member, asked_all=asked_all):
             problems.append(NodeProblemView(member.id, kind))
-            peers = " and ".join(sorted(survey.unlinked_from(member.id) & survey.up))
+            peer_ids = survey.far_from(member.id) if kind == "slow-link" else survey.unlinked_from(member.id)
+            peers = " and ".join(sorted(peer_ids & survey.up))
             facts.append(f"{member.id} {_PROBLEMS[kind].format(lag=survey.lag(member), peers=peers)}")
     if survey.low_disks and not any(problem.kind == "disk-low" for problem in problems):
         # Only administrators see which disks these are.

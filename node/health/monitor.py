@@ -1,15 +1,16 @@
 """Finds the nodes that half work. Does no I/O of its own, so the simulator runs it too.
 
 Each node puts a `HealthReport` into its heartbeats, so every node can describe the whole cluster without sending a request. A
-node before 0.9.0 sends no report, and nothing is held against it. A broken link or a failing node counts only after
+node before 0.9.0 sends no report, and nothing is held against it. A bad link or a failing node counts only after
 LASTING_CHECKS, so that load, an election or a restart raises no alarm. It stops counting as soon as it works again.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 
 from deskraft.node.health.lasting import Lasting
+from deskraft.node.health.links import silent_links, slow_links
 from deskraft.node.health.recent_syncs import RecentSyncs
 from deskraft.node.health.slow_leader import SlowLeader
 from deskraft.node.pipeline import Pipeline
@@ -39,6 +40,7 @@ class HealthMonitor:
         self._slow_leader = SlowLeader(self.syncs, note)
         self._failing = Lasting(LASTING_CHECKS)
         self._broken = Lasting(LASTING_CHECKS)
+        self._slow = Lasting(LASTING_CHECKS)
         self._known_zones: set[str] = set()
         self._has_time_zones = True
         pipeline.core.set_reporter(self._own_report)
@@ -54,7 +56,8 @@ class HealthMonitor:
         self._failing.record([core.node_id] if is_led and not self._serves() else [])
         self._check_time_zones()
         reports = self._reports()
-        self._broken.record(_silent_links(reports))
+        self._broken.record(silent_links(reports))
+        self._slow.record(slow_links(reports))
         self._slow_leader.check(core, reports, now)
 
     def condition(self) -> ConditionView:
@@ -69,7 +72,8 @@ class HealthMonitor:
         leader_report = reports.get(core.leader_id or "", reports[core.node_id])
         return ConditionView(
             node_id=core.node_id,
-            broken_links=sorted(list(link) for link in _silent_links(reports) if link in self._broken),
+            broken_links=sorted(list(link) for link in silent_links(reports) if link in self._broken),
+            slow_links=sorted(list(link) for link in slow_links(reports) if link in self._slow),
             not_serving=sorted(node_id for node_id, report in reports.items() if not report.serves),
             lacking_time_zones=sorted(
                 node_id for node_id, report in reports.items() if not report.has_time_zones
@@ -100,6 +104,7 @@ class HealthMonitor:
             serves=core.node_id not in self._failing or self._serves(),
             has_time_zones=self._has_time_zones,
             may_grow=core.may_grow(),
+            heartbeat_ages_ms=core.heartbeat_ages.lowest_ms(),
         )
 
     def _reports(self) -> dict[str, HealthReport]:
@@ -110,13 +115,3 @@ class HealthMonitor:
             if report := core.peer_reports.get(peer_id):
                 reports[peer_id] = report
         return reports
-
-
-def _silent_links(reports: Mapping[str, HealthReport]) -> set[tuple[str, ...]]:
-    """Return the sorted pairs of running nodes of which at least one does not receive the other's messages."""
-    running = set(reports).union(*(report.hears for report in reports.values()))
-    return {
-        tuple(sorted((node_id, other_id)))
-        for node_id, report in reports.items()
-        for other_id in running - {node_id, *report.hears}
-    }

@@ -94,6 +94,7 @@ class HealthReport(Struct, frozen=True, array_like=True, gc=False):
     serves: bool = True  # False if requests have been failing for seconds although there is a leader.
     has_time_zones: bool = True  # False if the time zone database lacks the zone of a space.
     may_grow: bool = True  # See `Core.may_grow`. Only the leader's value has an effect on bookings.
+    heartbeat_ages_ms: dict[str, int] = {}  # By peer; see `node.raft.heartbeat_ages`.
 
 
 class Heartbeat(_Message, frozen=True, tag=9):

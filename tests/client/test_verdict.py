@@ -145,6 +145,7 @@ NO_ZONE = "lacks the time zone of a space"
         (3, {"broken_links": [["n2", "n3"]]}, "degraded", f"none may fail; {NO_LINK}"),
         (5, {"broken_links": [["n2", "n3"]]}, "degraded", f"one may fail; {NO_LINK}"),
         (3, {"broken_links": [["n1", "n3"]]}, "degraded", "none may fail; n3 is cut off from the leader"),
+        (3, {"slow_links": [["n2", "n3"]]}, "degraded", "none may fail; n2 reaches n3 too slowly"),
         (3, {"not_serving": ["n2"]}, "degraded", "none may fail; n2 runs but fails requests"),
         (3, {"not_serving": ["n1", "n2", "n3"]}, "unavailable", "requests fail on every node"),
         (3, {"wrong_clocks": ["n2"]}, "degraded", "one may fail; n2 has a wrong clock"),

@@ -39,6 +39,14 @@ def throttle(world, node):
             link.slow_until, link.bytes_per_second = FOR_EVER, 30_000
 
 
+def distance(world, node, *, round_trip_seconds):
+    """Delay the link between the node and one follower."""
+    other = next(other for other in world.followers if other is not node)
+    for ends, link in world.network.links.items():
+        if set(ends) == {node.node_id, other.node_id}:
+            link.delay_seconds = round_trip_seconds / 2
+
+
 def low_disk(world, node):
     node.disk.free_for_now_bytes = 8 * world.settings.segment_bytes
 
@@ -60,6 +68,8 @@ FAULTS = {
     "one-link-in": (partial(cut, one_peer=True, outbound=False), "degraded", 1),
     "one-link-out": (partial(cut, one_peer=True, inbound=False), "degraded", 1),
     "slow-links": (throttle, "healthy", 0),
+    "barely-usable-link": (partial(distance, round_trip_seconds=0.1), "healthy", 0),
+    "far-link": (partial(distance, round_trip_seconds=0.3), "degraded", 1),
     "clock-ahead": (setting("skew_ms", 3 * 3_600_000), "degraded", 0),
     "clock-behind": (setting("skew_ms", -3 * 3_600_000), "degraded", 0),
     "slow-disk": (setting("disk_seconds", 0.15), "healthy", 0),
@@ -90,7 +100,7 @@ def fatal_losses(fault, members, victim, count):
             yield lost
 
 
-ALSO_IN_CI = {("one-link", 5, 1), ("deaf", 3, 0), ("clock-ahead", 3, 0)}
+ALSO_IN_CI = {("one-link", 5, 1), ("deaf", 3, 0), ("far-link", 3, 0), ("clock-ahead", 3, 0)}
 
 
 def cases():
@@ -106,6 +116,8 @@ def cases():
 @pytest.mark.parametrize(("fault", "members", "victim"), list(cases()))
 def test_others_book_after_any_loss_that_the_verdict_allows(fault, members, victim):
     _, state, cost = FAULTS[fault]
+    if (fault, victim) == ("far-link", 0):  # No election needs the leader's links.
+        state, cost = "healthy", 0
     world = settled(fault, members, victim)
     for _ in range(10):
         for verdict in (world.verdict(), world.leader.verdict()):
@@ -115,13 +127,13 @@ def test_others_book_after_any_loss_that_the_verdict_allows(fault, members, vict
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("fault", ["one-link", "deaf", "low-disk", "unusable-disk"])
+@pytest.mark.parametrize("fault", ["one-link", "far-link", "deaf", "low-disk", "unusable-disk"])
 def test_verdict_that_only_counts_running_nodes_is_caught(fault, monkeypatch):
     monkeypatch.setattr(Survey, "may_fail", lambda survey, **_: len(survey.statuses) - survey.majority)
     assert any(fatal_losses(fault, 3, 1, settled(fault, 3, 1).verdict().may_fail))
 
 
-@pytest.mark.parametrize("fault", ["one-link", "clock-ahead", "low-disk"])
+@pytest.mark.parametrize("fault", ["one-link", "far-link", "clock-ahead", "low-disk"])
 def test_every_node_gives_the_verdict_of_the_command_line(fault):
     world = settled(fault, 3, 1)
     assert {node.verdict().summary for node in world.running} == {world.verdict().summary}
@@ -149,6 +161,26 @@ def test_short_cut_between_followers_changes_nothing_and_repair_shows_at_once():
     assert world.verdict().may_fail == 0
     world.wait(1.1)
     assert world.verdict().state == "healthy"
+
+
+def test_slow_link_is_found_between_different_clocks_and_repair_shows_at_once():
+    world = MonitoredWorld.founded(3)
+    node = world.followers[0]
+    node.skew_ms = 2_000
+    distance(world, node, round_trip_seconds=0.3)
+    world.wait(10)
+    assert [problem.kind for problem in world.verdict().problems] == ["slow-link"] * 2
+    distance(world, node, round_trip_seconds=0)
+    world.wait(1.5)
+    assert world.verdict().state == "healthy"
+
+
+def test_busy_slow_disk_is_no_slow_link():
+    world = settled("slow-disk", 3, 1)
+    for _ in range(100):
+        assert world.book(world.leader)
+        world.wait(0.08)
+        assert world.verdict().state == "healthy"
 
 
 def test_node_that_sends_no_report_is_healthy():

@@ -71,6 +71,7 @@ class Link:
     __slots__ = (
         "bytes_per_second",
         "cut_until",
+        "delay_seconds",
         "frozen_until",
         "garble",
         "incoming",
@@ -86,6 +87,7 @@ class Link:
         self.incoming: Connection | None = None
         self.introduction = Introduction("", "", "", 0, "")  # The sender's handshake introduction.
         self.cut_until = 0.0
+        self.delay_seconds = 0.0  # The distance, which is added to the random delay.
         self.frozen_until = 0.0
         self.slow_until = 0.0
         self.bytes_per_second = 0.0
@@ -263,7 +265,7 @@ class Network:
         delay = rng.uniform(
             *(USUAL_DELAY_SECONDS if rng.random() >= LONG_DELAY_SHARE else LONG_DELAY_SECONDS)
         )
-        arrival = max(now + delay * self._delays, link.last_arrival, link.frozen_until)
+        arrival = max(now + link.delay_seconds + delay * self._delays, link.last_arrival, link.frozen_until)
         if now < link.slow_until:
             arrival += len(payload) / link.bytes_per_second
         if connection.unread_bytes > MAX_UNSENT_BYTES:
