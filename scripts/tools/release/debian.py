@@ -71,7 +71,7 @@ def _environment(folder: Path, python: Path, wheel: Path) -> None:
     for name in ("build.txt", "package.txt"):
         run(*pip, "install", "--require-hashes", "--no-build-isolation", "--requirement", REQUIREMENTS / name)
     run(*pip, "install", "--no-deps", "--no-index", wheel)
-    run(*pip, "uninstall", "--yes", "setuptools")
+    run(*pip, "uninstall", "--yes", "pip", "setuptools")
     # Delete the generated scripts, because they contain the build directory's path.
     for script in (folder / "bin").iterdir():
         if not script.is_symlink():
