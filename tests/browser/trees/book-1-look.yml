@@ -109,7 +109,6 @@
     - radio "21:00 4 desks"
     - text: 21:00 4 desks
   - status: 4 of 4 desks free
-  - status
   - grid "Desks and times":
     - row "Desk 08:00 09:00 10:00 11:00 12:00 13:00 14:00 15:00 16:00 17:00 18:00 19:00 20:00 21:00":
       - columnheader "Desk"

@@ -26,19 +26,18 @@
 - main:
   - heading "History" [level=1]
   - group: Filters
-  - group:
-    - text: "Future dates: 2"
-    - list:
-      - listitem:
-        - group:
-          - time: 24 Nov 2026, 10:00–11:00
-          - strong: Desk A1
-          - text: Коворкинг cancelled
-      - listitem:
-        - group:
-          - time: 24 Nov 2026, 14:00–15:00
-          - strong: Desk A2
-          - text: Коворкинг confirmed
+  - 'heading "Future dates: 2" [level=2]'
+  - list:
+    - listitem:
+      - group:
+        - time: 24 Nov 2026, 10:00–11:00
+        - strong: Desk A1
+        - text: Коворкинг cancelled
+    - listitem:
+      - group:
+        - time: 24 Nov 2026, 14:00–15:00
+        - strong: Desk A2
+        - text: Коворкинг confirmed
   - group: Calendar subscription
   - button "Download CSV"
 - status

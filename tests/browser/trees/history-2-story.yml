@@ -26,26 +26,25 @@
 - main:
   - heading "History" [level=1]
   - group: Filters
-  - group:
-    - text: "Future dates: 2"
-    - list:
-      - listitem:
-        - group:
-          - time: 24 Nov 2026, 10:00–11:00
-          - strong: Desk A1
-          - text: Коворкинг cancelled
-          - list:
-            - listitem:
-              - strong: Booked
-              - text: 22 Nov 2026, 15:00 · you Desk A1, 24 Nov 2026, 10:00–11:00
-            - listitem:
-              - strong: Cancelled
-              - text: 22 Nov 2026, 15:00 · you
-      - listitem:
-        - group:
-          - time: 24 Nov 2026, 14:00–15:00
-          - strong: Desk A2
-          - text: Коворкинг confirmed
+  - 'heading "Future dates: 2" [level=2]'
+  - list:
+    - listitem:
+      - group:
+        - time: 24 Nov 2026, 10:00–11:00
+        - strong: Desk A1
+        - text: Коворкинг cancelled
+        - list:
+          - listitem:
+            - strong: Booked
+            - text: 22 Nov 2026, 15:00 · you Desk A1, 24 Nov 2026, 10:00–11:00
+          - listitem:
+            - strong: Cancelled
+            - text: 22 Nov 2026, 15:00 · you
+    - listitem:
+      - group:
+        - time: 24 Nov 2026, 14:00–15:00
+        - strong: Desk A2
+        - text: Коворкинг confirmed
   - group: Calendar subscription
   - button "Download CSV"
 - status
