@@ -238,7 +238,11 @@ class Walk:
         slots = self.rng.randint(1, min(7, await lengths.locator("option").count()))
         self.minutes = slots * self.space.slot
         assert self.minutes <= self.longest or not self.longest
-        await lengths.select_option(str(slots))
+        if await lengths.is_hidden():  # Only one length is left, and it has a chip.
+            assert await lengths.locator("option").count() == 1
+            await self.page.locator(f"{scope} [name^=duration-]:checked").tap()
+        else:
+            await lengths.select_option(str(slots))
 
     async def pick_start(self, scope="main"):
         chips = self.page.locator(f"{scope} .time-starts input:enabled")
