@@ -111,7 +111,7 @@ class Walk:
         self.kept = []  # Her bookings, as (space, date, seat, start, end).
         self.earlier_choices = []  # One for each entry of the browser's history.
         self.ticket_exits = itertools.cycle(
-            [page.go_back, self.reload_ticket_and_go_back, self.cancel, lambda: close_ticket(page)]
+            [page.go_back, page.reload, self.cancel, lambda: close_ticket(page)]
         )
         self.token = ""
 
@@ -327,11 +327,6 @@ class Walk:
         self.kept.append((self.space_id, self.date, seat, start, end))
         self.start, self.minutes, self.desk = start, end - start, ("", "")
         await next(self.ticket_exits)()
-
-    async def reload_ticket_and_go_back(self):
-        await self.page.reload()
-        await expect(bar(self.page)).to_contain_text("Booked:")
-        await self.page.go_back()
 
     async def cancel(self):
         await bar(self.page).get_by_role("button", name="Cancel booking").tap()

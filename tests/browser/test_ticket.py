@@ -240,8 +240,6 @@ async def test_back_closes_move_then_the_ticket_and_then_leaves_book(node, open_
     await bar(page).get_by_role("button", name="Move my booking to 16:00–18:00").tap()
     await expect(bar(page)).to_contain_text("Moved: Desk A1 · 16:00–18:00")
     await page.reload()
-    await expect(bar(page)).to_contain_text("Booked: Desk A1 · 16:00–18:00")
-    await page.go_back()
     await expect(bar(page)).to_contain_text("Desk A1 · 16:00–18:00Your booking")
     await page.go_back()
     await expect(page.get_by_role("heading", level=1)).to_have_text("History")

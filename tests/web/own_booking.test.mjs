@@ -29,15 +29,6 @@ test("closing or reloading a ticket shows its booking", () => {
   assert.equal(shown(state), "own A1 14-16 seated");
 });
 
-test("a ticket reopens only for a live booking that lies ahead on this day", () => {
-  const held = [booking("A1", 9, 16, SUNDAY), booking("A2", 18, 20), booking("A3", 18, 20, SUNDAY)];
-  const state = open({ date: SUNDAY, hours: "18:00-20:00" }, { own: held });
-  for (const id of ["cancelled", held[0].id, held[1].id]) state.reopenTicket(id);
-  assert.equal(shown(state), "own A3 18-20 seated");
-  state.reopenTicket(held[2].id);
-  assert.equal(shown(state), "done A3 18-20");
-});
-
 test("the choice follows a ticket that moves to other hours or another date", () => {
   const state = open(AFTERNOON);
   book(state);

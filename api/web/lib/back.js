@@ -14,9 +14,6 @@ const currentEntry = () => ({ depth: 0, ...history.state, address: location.href
 
 let entry = currentEntry();
 
-/** Return whether the current history entry was made for a layer. The entry outlasts a reload, but the layer does not. */
-export const isLayerEntry = () => currentEntry().depth > 0;
-
 /**
  * Change the address without a navigation.
  * @param {string} address

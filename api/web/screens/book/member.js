@@ -13,7 +13,7 @@ import { Company } from "./company.js";
 import { suggestions } from "./finder.js";
 import { whatOf } from "./labels.js";
 import { Preferences } from "./preferences.js";
-import { followTicket, keepTicket } from "./ticket.js";
+import { followTicket } from "./ticket.js";
 
 const WIDE = matchMedia("(min-width: 64rem)"); // Room for the week beside the day. Must match week/style.css.
 
@@ -101,7 +101,6 @@ export class Member {
     state.onChange(() => balance.setDate(state.date));
     this.showCompany(state, feed, stage, bar);
     feed.onLoad(() => busy(null, () => followTicket(state, this)));
-    keepTicket(state, feed);
     const announce = ({ data }) => toast(translate("book.promoted", { what: whatOf(state, data) }));
     this.stops.push(followOwn(["deskraft.waitlist.promoted"], announce));
   }

@@ -104,7 +104,6 @@ export class Stage {
       if (hasNewList || isUnlisted) this.filter();
       else this.update();
     }
-    if (cause === "dismissal") this.openPlan(); // A reloaded ticket has hidden the plan until now.
     this.showSending(offer.mode === "pending" ? cells : null);
   }
 

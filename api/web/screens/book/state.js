@@ -377,17 +377,6 @@ export class BookState {
   }
 
   /**
-   * Show the ticket of her booking again, unless the booking has ended, has left this day, or has a slot in the past.
-   * @param {string} bookingId
-   */
-  reopenTicket(bookingId) {
-    const booking = this.#bookings.get(bookingId);
-    if (!booking || this.isFrozen) return;
-    const cells = this.day.cells(booking);
-    if (cells && cells.first >= this.day.ahead) this.showResult({ mode: "done", booking });
-  }
-
-  /**
    * Update the ticket after its booking has changed, and follow the booking to its date.
    * @param {Booking} booking
    */

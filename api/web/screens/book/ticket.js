@@ -1,6 +1,5 @@
 // The ticket that takes the place of the form after a booking: where and when, the desk on the plan, and the way back.
 
-import { isLayerEntry } from "../../lib/back.js";
 import { el, icon, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
@@ -13,8 +12,6 @@ import { featuresOf, whatOf } from "./labels.js";
 import { actionsOf, cancel, moveBack } from "./own_booking.js";
 import { Plan } from "./plan.js";
 import { whenOf } from "./sentences.js";
-
-const OPEN_TICKET = "book.ticket"; // The sessionStorage key for the ID of the open ticket's booking.
 
 const logIndexOf = ({ revision }) => Number(revision.split(".")[0]);
 
@@ -38,16 +35,6 @@ export function ticketView({ booking, moved, isHere }, context) {
     el("footer", {}, wayBack(context, booking, moved), button(translate("book.finish"), close, "main")),
   ];
   return { nodes, spoken: [heading.textContent, when, space.name, next].filter(Boolean).join(". ") };
-}
-
-/** Show the ticket again when the browser reloads its history entry or returns to it, so that Back still leads to Book. */
-export function keepTicket(state, feed) {
-  const bookingId = isLayerEntry() && sessionStorage.getItem(OPEN_TICKET);
-  if (bookingId) feed.onLoad((isFirst) => isFirst && state.reopenTicket(bookingId));
-  state.onChange(() => {
-    if (state.offer.mode === "done") sessionStorage.setItem(OPEN_TICKET, state.offer.booking.id);
-    else sessionStorage.removeItem(OPEN_TICKET);
-  });
 }
 
 /** Update or close the ticket if its booking has changed elsewhere, for example by an approval. */
