@@ -176,7 +176,9 @@ def test_slow_link_is_found_between_different_clocks_and_repair_shows_at_once():
 
 
 def test_busy_slow_disk_is_no_slow_link():
-    world = settled("slow-disk", 3, 1)
+    world = MonitoredWorld.founded(3)
+    world.followers[0].disk_seconds = 0.25
+    world.wait(SETTLE_SECONDS)
     for _ in range(100):
         assert world.book(world.leader)
         world.wait(0.08)
