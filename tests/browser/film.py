@@ -112,7 +112,9 @@ class Film:
                 durations_ms.append(FRAME_MS)
         first, *others = (_draw(*scene) for scene in scenes)
         # Only the changed part of a frame is stored. Lossy compression would leave traces of the earlier frames around it.
-        first.save(file, save_all=True, append_images=others, duration=durations_ms, lossless=True, kmax=0)
+        first.save(
+            file, save_all=True, append_images=others, duration=durations_ms, lossless=True, kmax=0, method=4
+        )
 
 
 @cache
