@@ -11,4 +11,5 @@ RELEASED: dict[int, str] = {
     6: "cad08be6b9fcd29b",
     7: "02eb299e95cf77a1",
     8: "57973e67d986f195",
+    9: "86203f580c92781e",
 }
