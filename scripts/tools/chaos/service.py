@@ -27,7 +27,7 @@ HANDED_OVER = ("rolling", "transfer", "hand-over")
 # The nodes that these faults target must go on answering.
 LEAVE_NODES_HEALTHY = (*ABUSES, "hand-over", "streams", "disks-full")
 # These faults end without waiting until their nodes have rejoined, so the nodes get HEALED_SECONDS more.
-END_BEFORE_RECOVERY = ("pause", "isolate", "halves", "bridge", "one-way", "loss", "throttle", "reconnect")
+END_BEFORE_RECOVERY = ("pause", "isolate", "halves", "bridge", "one-way", "loss", "throttle")
 HEALED_SECONDS = 3.0  # Time after a fault ends until service must be back to normal.
 REQUESTS_PER_FAILURE = 1000  # 99.9 %
 
