@@ -14,6 +14,13 @@ from collections.abc import Iterator
 # This range is below the kernel's ephemeral ports for outgoing connections.
 FIRST_PORT, LAST_PORT = 10_000, 32_000
 PORTS_OF_A_PROCESS = 500  # More ports than fast tests can leave in TIME_WAIT.
+# The recorded cluster of release a7b097a has these ports of 127.0.0.1 in its data, so it cannot use others.
+RECORDED_PORTS = (27701, 27702, 27703, 28701, 28702, 28703, 28704)
+
+
+def usable_ports(first: int) -> list[int]:
+    """Return the ports that a process may use if it owns the range that starts at `first`."""
+    return [port for port in range(first + 1, first + PORTS_OF_A_PROCESS) if port not in RECORDED_PORTS]
 
 
 @functools.cache
@@ -32,7 +39,7 @@ def _own_ports() -> Iterator[int]:
             claim.close()
             continue
         claim.detach()  # Keep the port bound until the process exits.
-        return itertools.cycle(range(first + 1, first + PORTS_OF_A_PROCESS))
+        return itertools.cycle(usable_ports(first))
     raise RuntimeError(f"all ports from {FIRST_PORT} to {LAST_PORT} are taken")
 
 
