@@ -18,11 +18,6 @@ PORTS_OF_A_PROCESS = 500  # More ports than fast tests can leave in TIME_WAIT.
 RECORDED_PORTS = (27701, 27702, 27703, 28701, 28702, 28703, 28704)
 
 
-def usable_ports(first: int) -> list[int]:
-    """Return the ports that a process may use if it owns the range that starts at `first`."""
-    return [port for port in range(first + 1, first + PORTS_OF_A_PROCESS) if port not in RECORDED_PORTS]
-
-
 @functools.cache
 def _own_ports() -> Iterator[int]:
     """Reserve a range of ports for this process, and return an iterator that cycles through it.
@@ -39,7 +34,7 @@ def _own_ports() -> Iterator[int]:
             claim.close()
             continue
         claim.detach()  # Keep the port bound until the process exits.
-        return itertools.cycle(usable_ports(first))
+        return itertools.cycle(range(first + 1, first + PORTS_OF_A_PROCESS))
     raise RuntimeError(f"all ports from {FIRST_PORT} to {LAST_PORT} are taken")
 
 
@@ -48,6 +43,8 @@ def free_ports(count: int) -> list[int]:
     found: list[int] = []
     while len(found) < count:
         port = next(_own_ports())
+        if port in RECORDED_PORTS:
+            continue
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))

@@ -3,12 +3,12 @@
 import re
 import tarfile
 
-from scripts.tools.ports import FIRST_PORT, LAST_PORT, PORTS_OF_A_PROCESS, usable_ports
+from scripts.tools import ports
 from scripts.tools.release import fixtures
 from tests.migration.recorded import API_PORTS, WEBHOOK_PORT
 
 
-def test_ports_of_recorded_clusters_are_never_handed_out():
+def test_ports_of_recorded_clusters_are_never_handed_out(monkeypatch):
     recorded = {WEBHOOK_PORT}
     for path in fixtures.KEPT.glob(f"*/{fixtures.CLUSTER}"):
         with tarfile.open(path) as archive:
@@ -17,5 +17,7 @@ def test_ports_of_recorded_clusters_are_never_handed_out():
         recorded.update(int(port) for port in re.findall(r"127\.0\.0\.1:(\d+)", text))
     assert recorded.issuperset(API_PORTS.values())
 
-    for first in range(FIRST_PORT, LAST_PORT, PORTS_OF_A_PROCESS):
-        assert not recorded.intersection(usable_ports(first))
+    other = ports.free_port()
+    candidates = iter([*recorded, other])
+    monkeypatch.setattr(ports, "_own_ports", lambda: candidates)
+    assert ports.free_port() == other
