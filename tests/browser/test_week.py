@@ -5,6 +5,7 @@ The node's clock stands at 15:00 on Sunday, 22 November. Alice's usual desk is A
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 import pytest
@@ -141,12 +142,39 @@ async def test_team_is_on_the_first_screen_live_and_sitting_near_takes_three_tap
     assert min(size["width"], size["height"]) >= 24
     await assert_accessible(page)
     await phone.tap(phone.button("Sit near: bob"))
+    await expect(bar(page)).to_contain_text("S26")
     await phone.tap(bar(page).get_by_role("button", name="Book", exact=True))
     await expect(bar(page)).to_contain_text("Booked: Desk S26 · 09:00–18:00")
     assert (phone.taps, await page.evaluate("scrollY")) == (3, 0)
     await close_ticket(page)
     await page.get_by_role("link", name="Your week").tap()
     await expect(phone.day(TUESDAY)).to_contain_text("✓ S26")
+
+
+async def test_earlier_desk_cannot_be_booked_during_search_for_one_near_a_colleague(office, open_page):
+    await change_seats(office, add=[{"id": "S1", "x": 9, "y": 1}], change=[{"id": "A3", "x": 9, "y": 0}])
+    await office.book(2, 11, "A3", token=office.bob)
+    phone = await phone_of(office, open_page)
+    page = phone.page
+    may_answer = asyncio.Event()
+
+    async def late(route):
+        await may_answer.wait()
+        await route.continue_()
+
+    await page.route(lambda url: "near=bob" in url, late)
+    await page.get_by_role("link", name="Tuesday 24 November. Who’s in: bob").tap()
+    await expect(bar(page)).to_contain_text("Desk A2")
+    book = bar(page).get_by_role("button", name="Book", exact=True)
+    await book.tap(trial=True)
+    async with page.expect_request(lambda request: "near=bob" in request.url):
+        await phone.button("Sit near: bob").tap()
+    await book.tap(force=True)
+    may_answer.set()
+    await expect(bar(page)).to_contain_text("Desk S1")
+    await book.tap()
+    await expect(bar(page)).to_contain_text("Booked: Desk S1")
+    assert await desks(office) == [(f"{MONDAY}T09:00", "A2"), (f"{TUESDAY}T09:00", "S1")]
 
 
 async def test_offer_follows_other_bookings_and_a_full_office_offers_the_waitlist(

@@ -122,7 +122,7 @@ export class Member {
   showCompany(state, feed, stage, bar) {
     const pickNear = async (login) => {
       const { hours } = state;
-      const near = await suggestions(state, stage.filters.having(), state.space, login);
+      const near = await bar.holdDuring(suggestions(state, stage.filters.having(), state.space, login));
       if (state.hours !== hours) return;
       state.pickAmong(near.map((place) => place.seat_id));
       if (state.cells) stage.reveal(state.cells);
