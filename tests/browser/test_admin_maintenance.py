@@ -212,7 +212,7 @@ async def test_admin_gives_group_reserved_zone_and_limits(
     await dialog(page).get_by_role("switch", name="Weekly limit").check()
     await dialog(page).locator("[name=weekly_minutes]").fill("10")
     await send(page, "Save")
-    await expect(page.locator("[data-space=berlin]")).to_contain_text("At most 10 hours a week")
+    await expect(page.locator("li[data-space=berlin]")).to_contain_text("At most 10 hours a week")
     await page.get_by_role("button", name="Suspend booking").click()
     await dialog(page).get_by_label("First day").fill("2026-12-01")
     await dialog(page).get_by_label("Last day").fill("2026-12-14")

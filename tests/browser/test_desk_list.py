@@ -63,5 +63,5 @@ async def test_only_never_booked_space_can_be_deleted(node, page):
     await show(page, "space?id=kolkata&tab=general")
     await page.get_by_role("button", name="Delete space").click()
     await dialog(page).get_by_role("button", name="Delete space").click()
-    await expect(page.locator("[data-space=hq]")).to_be_visible()
-    await expect(page.locator("[data-space=kolkata]")).to_have_count(0)
+    await expect(page.locator("li[data-space=hq]")).to_be_visible()
+    await expect(page.locator("li[data-space=kolkata]")).to_have_count(0)
