@@ -23,6 +23,7 @@ VIEWPORTS: dict[str, ViewportSize] = {
     "phone": {"width": 360, "height": 740},
 }
 SHOWN_NODES = 3
+BUSY = "[aria-busy=true]"
 # Prefer the axe-core that `npm ci` installs (./scripts/test runs it). The Python package bundles older rules.
 RULES = Path(__file__).resolve().parents[2] / "node_modules" / "axe-core" / "axe.min.js"
 AXE = Axe.from_file(RULES) if RULES.exists() else Axe()
@@ -88,13 +89,16 @@ RUN_AXE = """async (within) => {
 
 
 async def assert_accessible(page: Page, within: str = "") -> None:
-    """Assert that axe-core, with all its rules, finds no violations once the page's animations have finished.
+    """Assert that axe-core, with all its rules, finds no violations once the page's work and animations have finished.
 
     axe-core is injected through the debugger, which is exempt from the content security policy, so the page is checked as it is served.
     The selector `within` limits the check to what has changed since the test checked the whole screen.
     """
     if not await page.evaluate("'axe' in window"):
         await page.evaluate(f"{AXE.axe_script}; null")
+    # Busy elements are dimmed. A button stays busy behind the dialog that it has opened, where axe-core ignores it.
+    foreground = page.locator("body, dialog:modal").last
+    await expect(foreground.locator(BUSY)).to_have_count(0)
     await page.evaluate(AT_REST)
     results = await page.evaluate(RUN_AXE, within)
     assert results["passes"], "nothing was looked at"
@@ -134,6 +138,7 @@ async def row_action(row: Locator, name: str) -> None:
     """Click a row's action button, opening the row's menu first if the button is hidden."""
     button = row.locator(f"[data-act={name}]")
     await button.wait_for(state="attached")
+    await expect(row.locator(BUSY)).to_have_count(0)  # A busy button ignores clicks.
     if not await button.is_visible():
         await row.locator("[data-act=menu]").click()
     await button.click()

@@ -204,7 +204,7 @@ async def test_plan_on_phone_fits_screen_shows_full_labels_and_zooms(node, open_
     assert await view.evaluate("(each) => each.scrollWidth > each.clientWidth"), "it opens zoomed in"
     for _ in range(3):
         await page.get_by_role("button", name="Zoom out").tap()
-    await expect(page.locator(".plan-sheet > div[style]")).to_have_count(0)
+    await expect(page.locator(".plan-sheet > div")).to_have_css("scale", "none")
     assert await view.evaluate("(each) => each.scrollWidth <= each.clientWidth")
     await assert_no_sideways_scroll(page)
     width = (await desks.first.bounding_box())["width"]
