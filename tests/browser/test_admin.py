@@ -74,6 +74,7 @@ async def test_admin_creates_space_with_seats_and_user_books_one(
     await form.locator("[name=seats]").fill("L01-L03, Nook")
     await send(page, "Create")
     await expect(page.get_by_role("heading", name="Loft on the roof")).to_be_visible()
+    await expect(page.locator("tr[data-seat]")).to_have_count(4)
     assert await page.locator("tr[data-seat]").evaluate_all("(all) => all.map((each) => each.dataset.seat)") == [
         "L01", "L02", "L03", "Nook",
     ]  # fmt: skip
