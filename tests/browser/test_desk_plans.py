@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from tests.api.conftest import Node
 from tests.api.support.approval import require_approval
 from tests.browser.assertions import expect
@@ -75,3 +77,20 @@ async def test_user_with_delegated_access_sees_recurring_bookings_and_removes_wa
     await page.locator("dialog[open] button.danger").click()
     await expect(page.locator("[data-act=leave]")).to_have_count(0)
     assert (await (await node.get("/api/v1/waitlist", bob)).json())["items"] == []
+
+
+async def test_buttons_that_need_the_day_are_disabled_while_it_loads(node: Node, open_page: OpenPage) -> None:
+    page = await desk(node, open_page, language="en")
+    may_answer = asyncio.Event()
+
+    async def late(route):
+        await may_answer.wait()
+        await route.continue_()
+
+    await page.route(lambda url: "/day?" in url, late)
+    await page.get_by_role("button", name="Next day").click()
+    for name in ("New booking", "Series and waitlist", "Fixed desks"):
+        await expect(page.get_by_role("button", name=name)).to_be_disabled()
+    may_answer.set()
+    await page.get_by_role("button", name="New booking").click()
+    await expect(page.locator("dialog [name=who]")).to_be_visible()
