@@ -236,6 +236,7 @@ async def test_invited_walk_in_and_the_front_desk_type_her_name_only_once(node, 
     await sell_hours(node)
     await set_clock(page, node)
     await page.evaluate(f"location.hash = '#/desk?space=hq&date={MONDAY}'")
+    await page.reload()  # The open page may not have heard of the new rules yet.
     await page.get_by_role("button", name="New booking").click()
     dialog = page.locator("dialog[open]")
     await dialog.locator("[name=who]").fill("Wera")
@@ -255,6 +256,7 @@ async def test_invited_walk_in_and_the_front_desk_type_her_name_only_once(node, 
 
 async def test_saving_a_persons_limits_without_hourly_desks_warns(node, page):
     await show(page, f"people?id={await id_of(node, await sell_hours(node))}")
+    await page.reload()
     await page.locator("li[data-space=hq] button").click()
     dialog = page.locator("dialog[open]")
     await dialog.get_by_label("Charge desks by the hour").uncheck()

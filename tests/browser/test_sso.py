@@ -95,7 +95,9 @@ async def test_sso_identity_is_linked_used_for_login_and_unlinked(node: Node, op
         await expect(page.get_by_text("Linked", exact=True)).to_be_visible()
         for button in ("#account", "#logout", "#login"):
             await page.locator(button).click()
-        await page.get_by_role("link", name="Continue with Corp").click()
+        # This is the page's last read. If it came after the unlinking, it would open the login dialog.
+        async with page.expect_response("**/me/week"):
+            await page.get_by_role("link", name="Continue with Corp").click()
         await page.get_by_role("button", name="Unlink: Corp").click()
         await box.get_by_role("button", name="Unlink").click()
         await expect(page.locator("#login")).to_be_visible()
