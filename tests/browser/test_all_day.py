@@ -253,7 +253,8 @@ async def test_joining_stores_language_and_account_stores_time_format(node, open
     await expect(page.locator("#login")).to_have_text("Войти")
     await page.locator("main [name=username]").fill("alice")
     await page.locator("main [name=new]").fill(PASSWORD)
-    await page.keyboard.press("Enter")
+    async with page.expect_response(lambda response: response.request.post_data == '{"language":"ru"}'):
+        await page.keyboard.press("Enter")
     await expect(stage(page)).to_be_visible()
     token = (await node.tokens("alice"))["access_token"]
     assert (await good(await node.get("/api/v1/me/notifications", token)))["language"] == "ru"

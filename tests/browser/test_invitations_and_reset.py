@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 
 from tests.api.conftest import Node, expect_problem
 from tests.api.support.password_recovery import NEW, mailed, reached
+from tests.api.support.personal_invitations import import_people, invite
 from tests.api.support.registration import sends_mail
 from tests.browser.assertions import expect
+from tests.browser.booking import stage
 from tests.browser.conftest import OpenPage
-from tests.browser.owners import own_screen, set_clock
+from tests.browser.owners import called, own_screen, set_clock
 from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
 
 ME = "/api/v1/me"
@@ -97,3 +101,30 @@ async def test_forgotten_password_is_reset_by_emailed_link(node: Node, open_page
     await page.get_by_role("button", name="Change password").click()
     await expect(page.get_by_role("dialog")).to_be_visible()
     await node.tokens("alice", NEW)
+
+
+@pytest.mark.parametrize("is_imported", [False, True])
+async def test_new_member_reaches_book_before_her_language_is_saved(node, open_page, is_imported):
+    admin = await node.admin()
+    if is_imported:
+        await import_people(node, admin)
+        invitation = (await invite(node, admin))["ada.lovelace"]
+    else:
+        invitation = await called(node, admin, "/api/v1/admin/invitations", {})
+    page = await open_page("about:blank", language="ru", device="phone")
+    await set_clock(page, node)
+    may_answer = asyncio.Event()
+
+    async def late(route):
+        await may_answer.wait()
+        await route.continue_()
+
+    await page.route("**/me/locale", late)
+    await page.goto(str(node.client.make_url(f"/#/join?invitation={invitation['code']}")))
+    if not is_imported:
+        await page.locator("main [name=username]").fill("vera")
+    await page.locator("main [name=new]").fill(NEW)
+    await page.keyboard.press("Enter")
+    await expect(stage(page)).to_be_visible()
+    async with page.expect_response(lambda response: response.request.post_data == '{"language":"ru"}'):
+        may_answer.set()

@@ -19,14 +19,18 @@ export const authOptions = () => api.get("/api/v1/auth/options", {}, { signed: f
 /** Log in with a password. Throws Problem. */
 export const logIn = (login, password) => signIn(BROWSER, { login, password });
 
-/** Create an account and log in. `invitation` is the invitation code, if one is required. Throws Problem. */
-export async function register(login, password, name = "", invitation = undefined) {
-  await requestWithProof("/api/v1/auth/register", {
+/** Create an account. `invitation` is the invitation code, if one is required. Throws Problem. */
+export const createAccount = (login, password, name = "", invitation = undefined) =>
+  requestWithProof("/api/v1/auth/register", {
     login,
     password,
     invitation,
     display_name: name.trim() || undefined,
   });
+
+/** Create an account without an invitation, and log in. Throws Problem. */
+export async function register(login, password, name) {
+  await createAccount(login, password, name);
   await logIn(login, password);
   await keepLanguage();
 }

@@ -32,8 +32,8 @@ export function acceptCard(code, account) {
       if (!isAccepted) await api.post("/api/v1/auth/invitation/accept", body, { signed: false });
       isAccepted = true;
       await logIn(login, body.password);
-      await keepLanguage();
       go("book");
+      await keepLanguage();
     },
   );
 }
