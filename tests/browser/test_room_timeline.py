@@ -30,6 +30,7 @@ async def test_room_is_booked_by_drag_and_by_keyboard(node, open_page):
     await page.locator("dialog [name=subject]").fill("<b>Budget</b>")
     await submit(page)
     await expect(cell(page, "B1", "10:00")).to_have_text("<b>Budget</b>")
+    await expect(page.locator("td[aria-selected]")).to_have_count(0)
     await look(page)
 
     await expect(cell(page, "B1", "10:00")).to_be_focused()
