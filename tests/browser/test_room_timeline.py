@@ -78,3 +78,14 @@ async def test_room_is_booked_on_phone_for_now_or_nearest_time(node, open_page):
         ("A1", f"{SUNDAY}T15:00", "16:00"),
         ("B1", f"{SUNDAY}T18:00", "20:00"),
     ]
+
+
+async def test_own_meeting_in_selected_hours_has_light_text(node, open_page):
+    office = await Office().open(node)
+    page = await own_screen(node, open_page, f"rooms?date={MONDAY}", language="en")
+    await cell(page, "B1", "10:00").click()
+    await expect(page.locator("dialog [name=subject]")).to_be_visible()
+    await office.book(**place("B1", MONDAY, 10))
+    await expect(page.locator("td[aria-selected][data-state=mine]")).to_have_css(
+        "color", "rgb(255, 255, 255)"
+    )
