@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Literal
 
 from axe_playwright_python.async_playwright import Axe
-from playwright.async_api import Locator, Page, ViewportSize
+from playwright.async_api import Locator, Page, Route, ViewportSize
 from yarl import URL
 
 from scripts.environment import find_chromium
@@ -142,3 +143,15 @@ async def row_action(row: Locator, name: str) -> None:
     if not await button.is_visible():
         await row.locator("[data-act=menu]").click()
     await button.click()
+
+
+async def hold_requests(page: Page, url_part: str) -> asyncio.Event:
+    """Hold the page's requests whose URL contains `url_part` until the returned event is set."""
+    may_answer = asyncio.Event()
+
+    async def hold(route: Route) -> None:
+        await may_answer.wait()
+        await route.continue_()
+
+    await page.route(lambda url: url_part in url, hold)
+    return may_answer

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-
 from tests.api.conftest import Node
 from tests.api.support.approval import require_approval
 from tests.browser.assertions import expect
 from tests.browser.booking import start_chip
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, booked, called, own_screen, place
-from tests.browser.pages import accept_dates, assert_accessible, row_action
+from tests.browser.pages import accept_dates, assert_accessible, hold_requests, row_action
 from tests.browser.support.desk_plans import desk, places, submit
 
 
@@ -81,13 +79,7 @@ async def test_user_with_delegated_access_sees_recurring_bookings_and_removes_wa
 
 async def test_buttons_that_need_the_day_are_disabled_while_it_loads(node: Node, open_page: OpenPage) -> None:
     page = await desk(node, open_page, language="en")
-    may_answer = asyncio.Event()
-
-    async def late(route):
-        await may_answer.wait()
-        await route.continue_()
-
-    await page.route(lambda url: "/day?" in url, late)
+    may_answer = await hold_requests(page, "/day?")
     await page.get_by_role("button", name="Next day").click()
     for name in ("New booking", "Series and waitlist", "Fixed desks"):
         await expect(page.get_by_role("button", name=name)).to_be_disabled()

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
 
 from tests.api.conftest import Node, expect_problem
@@ -14,7 +12,7 @@ from tests.browser.assertions import expect
 from tests.browser.booking import stage
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import called, own_screen, set_clock
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll
+from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, hold_requests
 
 ME = "/api/v1/me"
 
@@ -113,13 +111,7 @@ async def test_new_member_reaches_book_before_her_language_is_saved(node, open_p
         invitation = await called(node, admin, "/api/v1/admin/invitations", {})
     page = await open_page("about:blank", language="ru", device="phone")
     await set_clock(page, node)
-    may_answer = asyncio.Event()
-
-    async def late(route):
-        await may_answer.wait()
-        await route.continue_()
-
-    await page.route("**/me/locale", late)
+    may_answer = await hold_requests(page, "/me/locale")
     await page.goto(str(node.client.make_url(f"/#/join?invitation={invitation['code']}")))
     if not is_imported:
         await page.locator("main [name=username]").fill("vera")

@@ -236,7 +236,7 @@ async def test_invited_walk_in_and_the_front_desk_type_her_name_only_once(node, 
     await sell_hours(node)
     await set_clock(page, node)
     await page.evaluate(f"location.hash = '#/desk?space=hq&date={MONDAY}'")
-    await page.reload()  # The open page may not have heard of the new rules yet.
+    await page.reload()  # The open page may not have received the new rules yet.
     await page.get_by_role("button", name="New booking").click()
     dialog = page.locator("dialog[open]")
     await dialog.locator("[name=who]").fill("Wera")

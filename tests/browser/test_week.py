@@ -5,7 +5,6 @@ The node's clock stands at 15:00 on Sunday, 22 November. Alice's usual desk is A
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
 import pytest
@@ -20,7 +19,13 @@ from tests.browser.assertions import expect
 from tests.browser.booking import bar, close_ticket, stage, start_chip
 from tests.browser.conftest import OpenPage
 from tests.browser.owners import MONDAY, TUESDAY, booked, own_screen
-from tests.browser.pages import assert_accessible, assert_no_sideways_scroll, row_action, skip_random_delays
+from tests.browser.pages import (
+    assert_accessible,
+    assert_no_sideways_scroll,
+    hold_requests,
+    row_action,
+    skip_random_delays,
+)
 
 WEDNESDAY, THURSDAY = "2026-11-25", "2026-11-26"
 PHONE = {"width": 390, "height": 780}
@@ -156,13 +161,7 @@ async def test_earlier_desk_cannot_be_booked_during_search_for_one_near_a_collea
     await office.book(2, 11, "A3", token=office.bob)
     phone = await phone_of(office, open_page)
     page = phone.page
-    may_answer = asyncio.Event()
-
-    async def late(route):
-        await may_answer.wait()
-        await route.continue_()
-
-    await page.route(lambda url: "near=bob" in url, late)
+    may_answer = await hold_requests(page, "near=bob")
     await page.get_by_role("link", name="Tuesday 24 November. Who’s in: bob").tap()
     await expect(bar(page)).to_contain_text("Desk A2")
     book = bar(page).get_by_role("button", name="Book", exact=True)
