@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from datetime import date
+from unittest.mock import AsyncMock
 
 import pytest
 
-from scripts.tools.chaos.assignments import Race, complaints
+from scripts.tools.chaos.assignments import Race, Races, complaints
 
 
 @pytest.mark.parametrize(
@@ -26,3 +28,15 @@ def test_race_to_reclaim_and_book_fixed_desk_is_checked_against_final_state(
 ) -> None:
     race = Race(date(2026, 12, 1), "ok", reclaim, book)
     assert len(complaints(race, is_held=is_held, is_booked=is_booked)) == found
+
+
+async def test_race_that_is_cancelled_as_it_starts_leaves_no_request_unawaited():
+    client = AsyncMock()
+    task = asyncio.create_task(Races(client, "1").run(0))
+    await asyncio.sleep(0)  # The two requests' tasks now exist, but have not started.
+    task.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await task
+    client.assignments.release.assert_awaited_once()
+    client.assignments.reclaim.assert_not_called()
+    client.book.assert_not_called()

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from datetime import UTC, date, datetime, time, timedelta
+from functools import partial
 from typing import Literal, NamedTuple
 
 from deskraft import AsyncClient
@@ -42,9 +43,9 @@ def complaints(race: Race, *, is_held: bool, is_booked: bool) -> list[str]:
     return [f"the fixed desk on {race.day} {fault}" for fault, is_so in faults.items() if is_so]
 
 
-async def _result(request: Awaitable[object]) -> Result:
+async def _result(send: Callable[[], Awaitable[object]]) -> Result:
     try:
-        await request
+        await send()
     except Refused as refused:
         # Other rejections may come from a retry after an attempt that did take effect.
         return "refused" if refused.code in ("seat-taken", "day-booked") else "unknown"
@@ -66,9 +67,12 @@ class Races:
         for number in range(MAX_RACES):
             day = FIRST_DAY + timedelta(number)
             terms = FIXED_SPACE, self._id, day.isoformat()
-            release = await _result(client.assignments.release(*terms))
+            release = await _result(partial(client.assignments.release, *terms))
             starts_at = datetime.combine(day, time(10), UTC)
-            rivals = [client.assignments.reclaim(*terms), client.book(FIXED_SPACE, SEAT, starts_at)]
+            rivals: list[Callable[[], Awaitable[object]]] = [
+                partial(client.assignments.reclaim, *terms),
+                partial(client.book, FIXED_SPACE, SEAT, starts_at),
+            ]
             order = -1 if number % 2 else 1
             reclaim, book = (await asyncio.gather(*map(_result, rivals[::order])))[::order]
             self.done.append(Race(day, release, reclaim, book))
