@@ -6,6 +6,7 @@
 #   kubectl create secret generic deskraft --from-file=cluster.yml --from-file=secret --from-file=certs
 #   kubectl create secret generic deskraft-admin --from-literal=password='a long pass phrase'   # delete it after the first start
 #   kubectl apply --filename deskraft.yml
+# A change to this file restarts no pod. Replace the pods as docs/operating/upgrade.md says, under "On Kubernetes".
 # Changing `replicas` does not change the nodes. After a volume is lost: deskraft cluster replace POD.
 apiVersion: v1
 kind: Service
@@ -51,7 +52,10 @@ spec:
   serviceName: deskraft-peers
   replicas: 3
   podManagementPolicy: Parallel  # one pod alone never becomes ready
-  minReadySeconds: 10
+  # A rolling update ignores the disruption budget: with one pod down, it deletes a second one and the majority is lost.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null  # clears the default that Kubernetes stores for a manifest without a strategy
   selector:
     matchLabels: {app.kubernetes.io/name: deskraft}
   template:
@@ -87,7 +91,7 @@ spec:
             - {name: raft, containerPort: 7001}
             - {name: api, containerPort: 8001}
             - {name: metrics, containerPort: 9101}
-          # A new pod holds a rollout until it has joined a majority and indexed its archive.
+          # A new pod is not ready until it has joined a majority and indexed its archive.
           # It may wait for weeks, because a restart does not bring back a majority.
           startupProbe:
             httpGet: {path: /readyz, port: api, httpHeaders: [{name: Deskraft-Require, value: archive}]}
