@@ -11,7 +11,7 @@ import { user } from "../../lib/session.js";
 import { shortTime } from "../../lib/time.js";
 import { covers } from "./day.js";
 import { isLow } from "./desk_list.js";
-import { featuresOf, slotName } from "./labels.js";
+import { featuresOf, legendOf, slotName } from "./labels.js";
 
 const PAGE_ROWS = 10;
 const LIT_MS = 1_200; // Must match the duration of the book-lit animation in grid.css.
@@ -106,13 +106,7 @@ export class Grid {
     if (user()) states.push("blocked");
     fill(
       this.legend,
-      el(
-        "ul",
-        { "aria-hidden": "true" },
-        states.map((state) =>
-          el("li", {}, el("i", { data: { key: state } }), translate(`book.state.${state}`)),
-        ),
-      ),
+      legendOf(states),
       el("p", { class: "fine", text: translate("book.hint") }),
       el("p", { class: "coarse", text: translate("book.hint-touch") }),
     );

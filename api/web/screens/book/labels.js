@@ -2,6 +2,7 @@
 // zone for display.
 
 import { weekdayOf } from "../../lib/date_picker.js";
+import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { fieldTexts, inZone, seatName, spaceName } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, offsetOf, spanName, timeName } from "../../lib/time.js";
@@ -35,6 +36,14 @@ export const featuresOf = (space, seat) =>
   ]
     .filter(Boolean)
     .join(" · ");
+
+/** Build the list that explains the colours of these states. A screen reader gets each desk's state in words instead. */
+export const legendOf = (states) =>
+  el(
+    "ul",
+    { "aria-hidden": "true" },
+    states.map((state) => el("li", {}, el("i", { data: { key: state } }), translate(`book.state.${state}`))),
+  );
 
 /** Name a slot of a Day by its start, with the weekday or the UTC offset where the time alone is ambiguous. */
 export const slotName = ({ starts_at: start, isOnLaterDate, needsOffset }) =>

@@ -13,11 +13,13 @@ import { translated } from "../../lib/sample_texts.js";
 import { floorsOf, pictureOf } from "../../lib/spaces.js";
 import { button } from "../../lib/ui.js";
 import { deskFace } from "./faces.js";
+import { legendOf } from "./labels.js";
 import { Overview, outlineOf } from "./plan_overview.js";
 
 const MAX_DETAILED = 200; // A floor with more desks is drawn as an overview, with labels only in the zoomed-in area.
 const READABLE_PIXELS = 28; // Minimum on-screen size at which a desk in an overview gets its label.
 const TAP_PIXELS = 32; // On a phone the plan opens with desks of at least this size.
+const OPENING_LIFT = 0.3; // How far above the centre that desk then stands, as a share of the view's height.
 const DETAILED_A_FRAME = 16; // Maximum labelled desks to build per animation frame, so that taps stay responsive.
 const SETTLE_MS = 120;
 const ZONE_COLOURS = 6; // Colours repeat if a floor has more zones than this.
@@ -40,7 +42,16 @@ export class Plan {
     this.zones = el("ul", { class: "book-zones" });
     this.view = new Viewport(translate("plan.title"));
     this.view.drawing.setAttribute("aria-hidden", "true");
-    this.node = el("div", { class: "book-plan" }, this.floors, this.zones, this.view.buttons, this.view.node);
+    const legend = el("div", { class: "book-legend" }, legendOf(["free", "taken", "mine"]));
+    this.node = el(
+      "div",
+      { class: "book-plan" },
+      this.floors,
+      legend,
+      this.zones,
+      this.view.buttons,
+      this.view.node,
+    );
     this.view.drawing.addEventListener("click", (/** @type {any} */ event) => {
       const seat = event.target.closest("[data-row]");
       if (seat) choose(Number(seat.dataset.row));
@@ -106,7 +117,10 @@ export class Plan {
     if (!zooms || factor <= 1) return;
     this.view.zoom *= factor;
     this.view.resize();
-    this.view.reveal(() => this.onScreen(this.seats.get(row).box), true);
+    const target = this.onScreen(this.seats.get(row).box);
+    // The bar covers the middle of the plan until the page scrolls, so the desk goes into the upper part.
+    target.y += this.view.node.clientHeight * OPENING_LIFT;
+    this.view.reveal(() => target, true);
   }
 
   /** Switch to a floor and draw it. */

@@ -1,5 +1,5 @@
 // The area of the booking screen with the hours and desks. A space with a floor plan opens on the plan, with the desk list
-// beside or below it for keyboard and screen reader users. The other layout is the timeline. A phone shows either the
+// below it for keyboard and screen reader users. The other layout is the timeline. A phone shows either the
 // plan or the list.
 //
 // Only visible desks are built, one page at a time, and updates touch only the elements that changed.
@@ -201,6 +201,7 @@ export class Stage {
     this.view.render(day);
     if (this.desks.firstChild !== this.view.node)
       fill(this.desks, this.view.node, this.more, this.view === this.grid ? this.grid.legend : "");
+    this.node.parentElement?.classList.toggle("with-plan", layout === "plan");
     Object.assign(this.node.dataset, { layout, day: `${day.space.id} ${day.date}` });
     this.drawTabs(hasPlan, layout);
     this.drawJump();
