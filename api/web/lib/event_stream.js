@@ -51,6 +51,9 @@ export const followOwn = (types, onEvent) =>
 /** Call `listener` when events were missed, so that it can reload its data. Returns a function that unsubscribes. */
 export const onReset = resets.add;
 
+/** Have the screen read its data again after a change whose event may not have arrived yet. */
+export const readAgain = () => resets.call();
+
 /** Call `listener` whenever the event stream reconnects after a disconnect. */
 export const onReopened = reopened.add;
 

@@ -12,24 +12,27 @@ const TOAST_MS = 6_000;
 const ACTING_MS = 12_000; // longer display time for a toast with buttons or an error
 const MAX_TOASTS = 3;
 
+export const spinner = () => el("span", { class: "spinner", "aria-hidden": "true" });
+
 /**
  * Show a toast, which disappears after a few seconds or on navigation. Returns a function that removes it.
  *
- * `kind` is "ok" or "bad". `undo` is the handler of an Undo button; with it, `text` must name the booking's owner.
- * `actions` are further buttons.
+ * `kind` is "ok", "bad" or "wait". `undo` is the handler of an Undo button; with it, `text` must name the booking's
+ * owner. `actions` are further buttons. A toast that `isLasting` stays until it is closed or removed.
  * @param {string} text
  * @param {{
  *   kind?: string,
+ *   isLasting?: boolean,
  *   undo?: (() => unknown) | null,
  *   actions?: { text: string, act: () => unknown }[],
  * }} options
  */
-export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
+export function toast(text, { kind = "ok", isLasting = false, undo = null, actions = [] } = {}) {
   const all = [...(undo ? [{ text: translate("ui.undo"), act: undo }] : []), ...actions];
   const box = el(
     "div",
-    { class: `toast ${kind}`, role: kind === "bad" ? "alert" : null },
-    icon(kind === "bad" ? "warning" : "check"),
+    { class: `toast ${kind}`, role: kind === "bad" ? "alert" : null, "data-lasting": isLasting },
+    kind === "wait" ? spinner() : icon(kind === "bad" ? "warning" : "check"),
     el("p", {}, withTimes(text)),
   );
   let timer = 0;
@@ -39,11 +42,19 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
   };
   const later = () => {
     clearTimeout(timer);
+    if (isLasting || "working" in box.dataset) return;
     timer = setTimeout(away, all.length || kind === "bad" ? ACTING_MS : TOAST_MS);
   };
-  const closing = (act) => () => {
-    away();
-    return act();
+  // A pressed toast shows that it is working until the action ends, or reports its result in another toast.
+  const closing = (act) => async () => {
+    if ("working" in box.dataset) return;
+    box.dataset.working = "";
+    clearTimeout(timer);
+    try {
+      await act();
+    } finally {
+      away();
+    }
   };
   box.append(
     ...all.map((each) => button(each.text, closing(each.act), "quiet")),
@@ -59,12 +70,13 @@ export function toast(text, { kind = "ok", undo = null, actions = [] } = {}) {
   // Remove earlier success toasts that have no actions, because two toasts cover half of a phone's screen.
   for (const each of [...toasts.querySelectorAll(".toast.ok")])
     if (!each.querySelector("button:not(.only)")) each.remove();
+  for (const working of findAll(document, ".toast[data-working]")) working.remove();
   toasts.append(box);
   // Record the route one tick later, so that the toast survives the navigation or dialog close that it reports.
   setTimeout(() => {
-    box.dataset.shownAt = location.hash;
+    if (!isLasting) box.dataset.shownAt = location.hash;
   });
-  while (toasts.children.length > MAX_TOASTS) toasts.firstChild.remove();
+  for (const old of findAll(toasts, ".toast:not([data-lasting])").slice(0, -MAX_TOASTS)) old.remove();
   later();
   return away;
 }

@@ -54,7 +54,7 @@ export function bell() {
     { id: "bell-panel", class: "card panel" },
     el("h2", { text: translate("bell.title") }),
     el("ul", { id: "bell-list", class: "plain" }),
-    el("p", { id: "bell-empty", class: "quiet", text: translate("bell.empty") }),
+    el("p", { id: "bell-empty", class: "quiet" }),
   );
   queueMicrotask(draw);
   const box = menu(button, panel, { onOpen: markRead });
@@ -67,6 +67,7 @@ function draw() {
   const { length: count } = unread();
   byId("bell").setAttribute("aria-label", translate("bell.label", { count }));
   byId("bell-count").textContent = String(count || "");
+  byId("bell-empty").textContent = translate(inbox.index ? "bell.empty" : "parts.loading");
   byId("bell-empty").hidden = inbox.items.length > 0;
   fill(
     byId("bell-list"),

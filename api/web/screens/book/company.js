@@ -3,7 +3,7 @@
 
 import { Problem } from "../../lib/api.js";
 import { rowButton } from "../../lib/components.js";
-import { arrange, el, fill, withTimes } from "../../lib/dom.js";
+import { arrange, el, fill, setOutdated, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, spacePath } from "../../lib/requests.js";
 import { nameOf } from "../../lib/session.js";
@@ -61,6 +61,12 @@ export class Company {
     return this.read();
   }
 
+  /** Hide the people of the previous day until those of the chosen day have been read. */
+  hideOtherDay() {
+    const isOtherDay = Boolean(this.last) && this.last.key !== keyOf(this.state);
+    for (const node of [this.near, this.node]) setOutdated(node, isOtherDay);
+  }
+
   /** Schedule a background fetch and redraw of the list in `wait` milliseconds, by default at a random time. */
   read(wait = Math.random() * WAIT_MS + SPREADS * spread(this.state.space)) {
     if (this.timer && wait) return;
@@ -81,6 +87,7 @@ export class Company {
     const people = present.filter(({ seat_id: id }) => !day.rows[day.rowOf.get(id)]?.seat.capacity);
     this.people = people;
     this.last = { key: keyOf(day), people };
+    this.hideOtherDay();
     state.annotate("people", people, nameOf);
     const team = new Set(week.data?.days.flatMap((each) => each.team.map(({ login }) => login)));
     const rank = (person) => Number(person.followed) + Number(team.has(person.login));

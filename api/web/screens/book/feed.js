@@ -12,6 +12,7 @@ import { user } from "../../lib/session.js";
 import { inZone, isLive, spaceOf, spaces, spread } from "../../lib/spaces.js";
 import { daysAfter } from "../../lib/time.js";
 import { busy } from "../../lib/ui.js";
+import { clearShownData, setShownData } from "../../lib/waiting.js";
 import { readSlots } from "./availability.js";
 import { Day, placesOf } from "./day.js";
 import { mine } from "./requests.js";
@@ -36,6 +37,7 @@ export class DayFeed {
   /** @type {any[] | null} Events queued while the day is being fetched, or null if no fetch is in progress. */
   missed = null;
   failed = false;
+  readAt = 0; // The cluster's time at which the displayed day was read.
   timers = {};
 
   #loads = new Listeners();
@@ -58,6 +60,7 @@ export class DayFeed {
       onReset(() => this.reloadSpread()),
       onClock("wake", () => this.reload()),
       onConnection((state) => state === "live" && this.failed && this.reloadSpace()),
+      () => clearShownData(this),
     ];
     return () => {
       for (const stop of stops) stop();
@@ -72,6 +75,8 @@ export class DayFeed {
     /** @type {any[]} */
     const missed = [];
     this.missed = missed;
+    const isShown = state.day?.date === date;
+    if (!isShown) clearShownData(this);
     stage.setBusy(true);
     let day;
     let answer;
@@ -90,6 +95,7 @@ export class DayFeed {
     } catch (problem) {
       if (this.missed !== missed) return;
       this.failed = true;
+      if (isShown && !state.isClosed) setShownData(this, this.readAt, true);
       this.reload(RETRY_MS * (1 + Math.random()));
       throw problem;
     } finally {
@@ -98,6 +104,8 @@ export class DayFeed {
     // A newer fetch has superseded this one, or the screen has closed.
     if (this.missed !== missed || state.isClosed) return;
     this.missed = null;
+    this.readAt = clusterNow();
+    setShownData(this, this.readAt);
     const isFirst = !state.day;
     state.setDay(day, own.bookings);
     state.annotate("waiting", own.waiting, () => true);

@@ -5,7 +5,7 @@
 // - day_head.js, time_choice.js, filters.js: pickers for the date, hours and kind of desk.
 // - stage.js: the floor plan, the desk list or the timeline.
 // - action_bar.js, offer_views.js, bar_parts.js, ticket.js: the offer in words, with its buttons.
-// - actions.js, requests.js: booking the offer.
+// - actions.js, requests.js: booking the offer, through ../outcome/.
 // - member.js: features for logged-in users, such as results, own bookings, "Who's in" and the week (../week/).
 // - member_parts.js: the list of what only members need, which is loaded with the second bundle.
 //
@@ -13,7 +13,7 @@
 //
 // Anonymous visitors can browse everything. Their choice survives a login, because the address holds it.
 
-import { onConnection, Problem } from "../../lib/api.js";
+import { Problem } from "../../lib/api.js";
 import { loadMemberParts, memberParts } from "../../lib/bundles.js";
 import { clusterNow, pause } from "../../lib/clock.js";
 import { clear, el, fill, nextTask } from "../../lib/dom.js";
@@ -108,8 +108,7 @@ async function mount(container, state, head, member) {
     unfolding = stage.unfold(bar.node);
   });
   member?.attach({ state, node, head, feed, stage, bar });
-  const stopRetries = onConnection((connection) => actions.connectionChanged(connection));
-  const stops = [() => state.close(), feed.start(), stage.start(), bar.start(), stopRetries];
+  const stops = [() => state.close(), feed.start(), stage.start(), bar.start()];
   await busy(null, () => feed.load());
   await unfolding;
   return stops;

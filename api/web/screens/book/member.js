@@ -1,6 +1,6 @@
 // The booking screen's features for logged-in users.
 
-import { el, icon, setOutdated } from "../../lib/dom.js";
+import { el, icon } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { go, hash } from "../../lib/route.js";
@@ -134,6 +134,6 @@ export class Member {
     stage.node.after(company.node);
     feed.onLoad(() => company.dayLoaded());
     feed.onSeatEvent(() => company.read());
-    state.onChange(() => setOutdated(company.node, state.day?.date !== state.date));
+    state.onChange(() => company.hideOtherDay());
   }
 }

@@ -2,6 +2,7 @@
 // first visit does not download them.
 
 import { previewSeries } from "../mine/series.js";
+import { awaitOutcome, resumeUnanswered, sendBooking, unanswered } from "../outcome/index.js";
 import { bookRoom } from "../rooms/booking.js";
 import { Member } from "./member.js";
 import { joinWaitlist, moveOffer, ownView } from "./own_booking.js";
@@ -9,14 +10,18 @@ import { seriesView, showRefusal, showResponse } from "./results.js";
 import { ticketView } from "./ticket.js";
 
 export default {
+  awaitOutcome,
   bookRoom,
   joinWaitlist,
   Member,
   moveOffer,
   ownView,
   previewSeries,
+  resumeUnanswered,
+  sendBooking,
   seriesView,
   showRefusal,
   showResponse,
   ticketView,
+  unanswered,
 };

@@ -5,7 +5,7 @@ import { el, fill } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { go } from "../../lib/route.js";
 import { dateOf, hoursName } from "../../lib/time.js";
-import { busy, button } from "../../lib/ui.js";
+import { busy, button, spinner } from "../../lib/ui.js";
 import { costLine, waitlistCostText } from "../passes/cost.js";
 import { closeButton, noteLine, noteTexts, title } from "./bar_parts.js";
 import { otherSpaces } from "./finder.js";
@@ -105,17 +105,8 @@ function neighbour({ member, state: { choice, day, hours, pickedRow } }) {
 }
 
 /** @type {View<OpenRequest>} */
-export function pendingView({ place, isLate }, { state }) {
-  const spoken = translate(!navigator.onLine ? "book.offline" : isLate ? "book.late" : "book.pending");
-  const spinner = el("span", { class: "book-spin", "aria-hidden": "true" });
-  return { nodes: [title(whatOf(state, place), spoken), spinner], spoken };
-}
-
-/** @type {View<OpenRequest>} */
-export function unknownView({ place, moving }, { actions, state }) {
-  const spoken = translate("book.unknown");
-  const again = button(translate("book.again"), () => actions.carryOut(place, moving), "main");
-  return { nodes: [title(spoken, whatOf(state, place)), again], spoken };
+export function pendingView({ place, text }, { state }) {
+  return { nodes: [title(whatOf(state, place), text), spinner()], spoken: text };
 }
 
 /**
@@ -192,3 +183,4 @@ function waitButtons(context) {
     cost && el("small", { text: cost }),
   );
 }
+export const unknownView = pendingView;

@@ -15,7 +15,7 @@ import { bestRow, isDesk, offerFor, openingHours, ownSeats } from "./offer.js";
 
 /**
  * @typedef {{ mode: "none", reason: "loading" | "no-desks" | "no-match" | "day-over" | "closed" }} NoOffer
- * @typedef {{ mode: "pending" | "unknown", place: Place, moving?: Booking, isLate?: boolean }} OpenRequest
+ * @typedef {{ mode: "pending" | "unknown", place: Place, moving?: Booking, text: string }} OpenRequest
  * @typedef {{ mode: "done", booking: Booking, moved?: Booking, isHere?: boolean }} Ticket
  * @typedef {{ mode: "series", items: Record<string, any>[], id?: string }} SeriesResult a refused series has no ID
  * @typedef {NoOffer | DeskOffer | FullOffer | OwnOffer | OpenRequest | Ticket | SeriesResult} Offer
@@ -350,7 +350,7 @@ export class BookState {
   // Requests and their results.
 
   /**
-   * Record that a request is in flight, or that its outcome is unknown.
+   * Record that a request has no answer yet.
    * @param {OpenRequest} request
    */
   setRequest(request) {

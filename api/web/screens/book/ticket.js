@@ -4,7 +4,7 @@ import { el, icon, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPlaced } from "../../lib/plan/geometry.js";
 import { api, bookingPath } from "../../lib/requests.js";
-import { bookedSeat, isLive, spaceOf } from "../../lib/spaces.js";
+import { bookedSeat, isLive, logIndexOf, spaceOf } from "../../lib/spaces.js";
 import { foreignZone, hoursName, timeName } from "../../lib/time.js";
 import { button } from "../../lib/ui.js";
 import { mayCancel, mayMoveBack, termsOf } from "../mine/terms.js";
@@ -12,8 +12,6 @@ import { featuresOf, whatOf } from "./labels.js";
 import { actionsOf, cancel, moveBack } from "./own_booking.js";
 import { Plan } from "./plan.js";
 import { whenOf } from "./sentences.js";
-
-const logIndexOf = ({ revision }) => Number(revision.split(".")[0]);
 
 /** Build the ticket. After a move, `moved` is the booking's previous state. `isHere` means that it began at once. */
 export function ticketView({ booking, moved, isHere }, context) {

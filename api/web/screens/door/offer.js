@@ -3,7 +3,6 @@
 import { clusterNow } from "../../lib/clock.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { api } from "../../lib/requests.js";
 import { endName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 import { ownDesksOf } from "../book/offer.js";
@@ -13,6 +12,7 @@ import { summaryLines } from "../book/summary.js";
 import { confirmIfFinal } from "../book/terms.js";
 import { TimeChoice } from "../book/time_choice.js";
 import { placeName } from "../mine/labels.js";
+import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
 
 const HOUR_MS = 3_600_000;
@@ -101,9 +101,8 @@ export class SeatOffer {
     const { place } = this;
     if (!(await confirmIfFinal(place))) return;
     this.isTimeChosen = !place.here; // A second tap must not book the next free hour.
-    const booking = await api
-      .post("/api/v1/bookings", { ...wish(place), here: place.here })
-      .finally(this.reload);
+    const body = { ...wish(place), here: place.here };
+    const booking = await sendBooking("/api/v1/bookings", body, place).finally(this.reload);
     if (booking.status === "requested") toast(translate("book.asked", { what: placeName(booking) }));
     else if (place.here)
       toast(translate("door.done", { seat: this.seat.label, until: endName(booking.ends_at) }));

@@ -5,8 +5,10 @@ import { ask, confirmDialog } from "../../lib/dialog.js";
 import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { api, bookingPath, seriesPath, waitlistPath } from "../../lib/requests.js";
+import { Dismissed } from "../../lib/session.js";
 import { clock, dateOf } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
+import { sendBooking } from "../outcome/index.js";
 import { confirmExpired, confirmRefund } from "../passes/refund.js";
 import { roomOf } from "../rooms/attendees.js";
 import { scopeBody, scopesOf } from "../rooms/scope.js";
@@ -39,7 +41,8 @@ export function takeAnother(view, booking) {
       toast(translate("mine.noOther"), { kind: "bad" });
       return;
     }
-    const body = await api.post(bookingPath(booking.id, "move"), { seat_id: items[0].seat_id });
+    const seat = { seat_id: items[0].seat_id };
+    const body = await sendBooking(bookingPath(booking.id, "move"), seat, { ...booking, ...seat });
     toast(translate("mine.moved", { what: placeName(body) }));
   });
 }
@@ -138,7 +141,7 @@ export function undoOf(
   booking,
   changed,
   told = "mine.takenAgain",
-  send = () => api.post(bookingPath(booking.id, "restore"), {}),
+  send = () => sendBooking(bookingPath(booking.id, "restore"), {}, booking),
 ) {
   const what = placeName(booking);
   const act = async () => {
@@ -146,6 +149,7 @@ export function undoOf(
       await send();
       toast(translate(told, { what }));
     } catch (problem) {
+      if (problem instanceof Dismissed) return;
       const text =
         problem.code === "seat-taken" ? translate("mine.goneMeanwhile", { what }) : problemText(problem);
       toast(text, { kind: "bad" });

@@ -11,6 +11,7 @@ import { arrange, el, fill, find, setOptions, withTimes } from "../../lib/dom.js
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
 import { api, bookingPath, seriesPath } from "../../lib/requests.js";
+import { Dismissed } from "../../lib/session.js";
 import { seatName, spaceOf } from "../../lib/spaces.js";
 import { clock, DAY_MS, dateOf, daysAfter, overlaps } from "../../lib/time.js";
 import { problemText, toast } from "../../lib/ui.js";
@@ -26,6 +27,7 @@ import { closedText, otherHoursText, reasonOf, unavailableText } from "../book/s
 import { summaryLines } from "../book/summary.js";
 import { confirmIfFinal } from "../book/terms.js";
 import { TimeChoice } from "../book/time_choice.js";
+import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
 import { isWithin, unpayableSeats } from "../passes/unpayable.js";
 import { roomOf } from "../rooms/attendees.js";
@@ -245,9 +247,10 @@ async function move(form) {
   if (isOtherStart && !(await confirmIfFinal(place, { isMove: true }))) return false;
   try {
     if (isRepeated(form)) return await moveSeries(form, { ...booking, ...place }, form.scope.read());
-    const body = await api.post(
+    const body = await sendBooking(
       bookingPath(booking.id, "move"),
       { seat_id: place.seat_id, starts_at: place.starts_at, slots: place.slots },
+      place,
       { etag: `"${booking.revision}"` },
     );
     // Undo is a second move, which would charge again for the passes that have expired.
@@ -264,6 +267,7 @@ async function move(form) {
     done();
     return true;
   } catch (problem) {
+    if (problem instanceof Dismissed) throw problem;
     if (["revision-changed", "booking-cancelled", "booking-begun"].includes(problem.code)) {
       // The booking shown in the dialog is out of date, so close the dialog.
       toast(problemText(problem), { kind: "bad" });
@@ -303,6 +307,7 @@ async function moveSeries({ booking, series, done }, moved, scope) {
 /** Return the Undo action that restores a booking's seat, start and number of slots. `moved` is the booking's current state. */
 function undoOfMove(before, moved, done) {
   const place = { seat_id: before.seat_id, starts_at: before.starts_at, slots: slotsOf(before) };
-  const send = () => api.post(bookingPath(before.id, "move"), place, { etag: `"${moved.revision}"` });
+  const send = () =>
+    sendBooking(bookingPath(before.id, "move"), place, before, { etag: `"${moved.revision}"` });
   return undoOf(before, done, "mine.movedBack", send);
 }

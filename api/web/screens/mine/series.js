@@ -11,11 +11,12 @@ import { labelOf, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { refusalText, toast } from "../../lib/ui.js";
 import { field, form } from "../admin/forms.js";
+import { sendBooking } from "../outcome/index.js";
+import { seriesReport } from "../outcome/notices.js";
 import { costLine } from "../passes/cost.js";
 import { slotsOf } from "./labels.js";
 
 const HALF_YEAR = 182; // The default extension, in days.
-const MAX_NAMED = 3; // The report of a request names at most this many failed dates.
 
 /** Build one date's row. `exception()` returns the request's entry for the date, or null if it needs none. */
 function dateRow(item, before, spaceId) {
@@ -56,8 +57,8 @@ function dateRow(item, before, spaceId) {
 }
 
 /**
- * Show the dates that a POST of `body` to `path` would book or move. Resolve with the `exceptions` that the user chose,
- * or with null if the user goes back.
+ * Show the dates that a POST of `body` to `path` would book or move. Resolve with the `exceptions` that the user chose
+ * and the `place` of the first date, or with null if the user goes back.
  */
 export async function previewSeries(path, body, spaceId) {
   const { items } = await api.post(`${path}/preview`, body);
@@ -78,31 +79,20 @@ export async function previewSeries(path, body, spaceId) {
     },
   );
   list.querySelector("[data-state=taken]")?.scrollIntoView({ block: "nearest" });
-  return (await answer) ? rows.map((row) => row.exception()).filter(Boolean) : null;
+  if (!(await answer)) return null;
+  const { seat_id, starts_at, ends_at } = items.find(({ code }) => code === "ok") ?? items[0];
+  const exceptions = rows.map((row) => row.exception()).filter(Boolean);
+  return { exceptions, place: { space_id: spaceId, seat_id, starts_at, ends_at } };
 }
 
 /** Preview a series request, send it, and report the result. Resolve with the response, or with null if the user goes back. */
 export async function sendSeries(path, body, spaceId) {
-  const exceptions = await previewSeries(path, body, spaceId);
-  if (!exceptions) return null;
-  const answer = await api.post(path, { ...body, exceptions });
+  const preview = await previewSeries(path, body, spaceId);
+  if (!preview) return null;
+  const answer = await sendBooking(path, { ...body, exceptions: preview.exceptions }, preview.place);
   const { text, kind } = seriesReport(answer, path.endsWith("/move") ? "moved" : "booked");
   toast(text, { kind });
   return answer;
-}
-
-/** Return the text and kind of a toast that says how many dates were "booked" or "moved", and names those that were not. */
-export function seriesReport({ items }, verb) {
-  const failed = items.filter(({ code }) => code !== "ok");
-  const names = failed.slice(0, MAX_NAMED).map((item) => dayName(item.starts_at ?? item.booking.starts_at));
-  const more = failed.length - names.length;
-  const days = names.join("; ") + (more ? ` ${translate("admin.andMore", { count: more })}` : "");
-  let text = translate(`series.${verb}`, { done: items.length - failed.length, all: items.length });
-  const isRequest = items.some(({ code, booking }) => code === "ok" && booking?.status === "requested");
-  if (isRequest) text += ` ${translate("book.approval")}`;
-  return days
-    ? { text: `${text} ${translate(`series.not-${verb}`, { days })}`, kind: "bad" }
-    : { text, kind: "ok" };
 }
 
 /** Open the dialog that extends a series. `coming` are its upcoming bookings, in order. */

@@ -1,6 +1,6 @@
 // The line that tells a member what is left of her passes and monthly limits, and when they renew.
 
-import { el } from "../../lib/dom.js";
+import { el, setOutdated } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
 import { LiveData } from "../../lib/live.js";
@@ -93,6 +93,7 @@ export function balanceLine(space = /** @type {any} */ (null), date = "") {
   const draw = (texts) => {
     node.textContent = texts.join("\n");
     node.hidden = !texts.length;
+    setOutdated(node, false);
   };
   // The screen reports a failure to load, so this line's errors go to an element that is not shown.
   const live = new LiveData(el("div"), { read, draw, isQuiet: () => true });
@@ -107,6 +108,7 @@ export function balanceLine(space = /** @type {any} */ (null), date = "") {
   const setDate = (day) => {
     if (day === chosenDate) return;
     chosenDate = day;
+    setOutdated(node, true);
     live.load();
   };
   return { node, stop: live.stop, setDate };

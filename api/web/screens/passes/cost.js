@@ -70,8 +70,10 @@ export function costLine(
     refreshers.set(node, () => update(place, repeats));
     latest += 1;
     const mine = latest;
+    node.ariaBusy = "true";
     const cost = place.seat_id && (await costOf(spaceId, place));
     if (mine !== latest) return;
+    node.ariaBusy = null;
     node.textContent = cost ? prefix + costText(cost, repeats) : "\u00a0";
     if (cost && !cost.affordable && !place.user_id) node.append(contactText(space));
     node.classList.toggle("warn", Boolean(cost) && !cost.affordable);

@@ -1,6 +1,6 @@
 // The screen for the user's passes: their balances and the ledger of transactions.
 
-import { linkButton, pageHead } from "../../lib/components.js";
+import { linkButton, pageHead, placeholder } from "../../lib/components.js";
 import { el, fill } from "../../lib/dom.js";
 import { followOwn } from "../../lib/event_stream.js";
 import { translate } from "../../lib/i18n.js";
@@ -23,7 +23,7 @@ function howText(balances) {
 }
 
 function show(container) {
-  const body = el("div", { class: "passes", tabindex: -1 });
+  const body = el("div", { class: "passes", tabindex: -1 }, placeholder(2));
   container.append(pageHead(translate("passes.mine")), body);
   const draw = ([mine, space]) => {
     const book = linkButton(translate("book.title"), hash("book"), "main");

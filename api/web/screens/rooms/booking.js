@@ -2,7 +2,6 @@
 
 import { choice, el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { api } from "../../lib/requests.js";
 import { isStaff, nameOf, user } from "../../lib/session.js";
 import { dateOf } from "../../lib/time.js";
 import { toast } from "../../lib/ui.js";
@@ -14,6 +13,7 @@ import { personPicker } from "../desk/person_picker.js";
 import { represented } from "../mine/data.js";
 import { placeName } from "../mine/labels.js";
 import { sendSeries } from "../mine/series.js";
+import { sendBooking } from "../outcome/index.js";
 import { costLine } from "../passes/cost.js";
 import { attendeeField, titleField, warnOfWithheld } from "./attendees.js";
 import { rulesOn } from "./series_text.js";
@@ -77,7 +77,7 @@ export async function bookRoom(day, row, first, last) {
       const user_id = await owner?.read();
       const body = { space_id, seat_id, starts_at, slots, user_id, subject: title.read(), ...people.read() };
       if (!(await confirmIfFinal(place))) return null;
-      if (!repeat.value) return await api.post("/api/v1/bookings", { ...body, here });
+      if (!repeat.value) return await sendBooking("/api/v1/bookings", { ...body, here }, place);
       const series = { ...body, rrule: `${repeat.value};COUNT=${times.value}`, mode: "free" };
       return sendSeries("/api/v1/series", series, space_id);
     },

@@ -9,14 +9,14 @@ import { el, withTimes } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
 import { isPerDate } from "../../lib/pass_amounts.js";
 import { policyOf } from "../../lib/policies.js";
-import { api } from "../../lib/requests.js";
-import { user } from "../../lib/session.js";
+import { Dismissed, user } from "../../lib/session.js";
 import { clock, DAY_MS, dateOf, dayName, daysAfter, hoursName } from "../../lib/time.js";
 import { button, toast } from "../../lib/ui.js";
 import { lastRepeat, weekdayCode, weeklyRule } from "../book/repeat.js";
 import { undoSeries } from "../mine/actions.js";
 import { slotsOf } from "../mine/labels.js";
-import { seriesReport } from "../mine/series.js";
+import { sendBooking } from "../outcome/index.js";
+import { seriesReport } from "../outcome/notices.js";
 import { roomOf } from "../rooms/attendees.js";
 
 /**
@@ -132,22 +132,21 @@ const confirmRepeat = (lines) =>
 
 /** Book each plan, and report them together. A plan that is refused is named, and does not stop the others. */
 async function bookPlans(week, plans, until) {
-  const booked = [];
-  for (const plan of plans) {
-    try {
-      booked.push(await bookPlan(week, plan, until));
-    } catch (problem) {
-      toast(`${planText(plan)}: ${errorMessage(problem)}`, { kind: "bad" });
-    }
-  }
+  const book = (plan) =>
+    bookPlan(week, plan, until).catch((problem) => {
+      if (!(problem instanceof Dismissed))
+        toast(`${planText(plan)}: ${errorMessage(problem)}`, { kind: "bad" });
+    });
+  // All plans are sent at once, so that the page has them all if the user leaves or reloads.
+  const booked = (await Promise.all(plans.map(book))).filter(Boolean);
   if (!booked.length) return;
   const { text, kind } = seriesReport({ items: booked.flatMap((series) => series.items) }, "booked");
   const undo = () => week.change(() => undoSeries(...booked.map((series) => series.id)));
   toast(text, { kind, undo });
 }
 
-const bookPlan = (week, { model, dates }, until) =>
-  api.post("/api/v1/series", {
+function bookPlan(week, { model, dates }, until) {
+  const body = {
     space_id: model.space_id,
     seat_id: model.seat_id,
     user_id: week.whom || undefined,
@@ -156,4 +155,9 @@ const bookPlan = (week, { model, dates }, until) =>
     slots: slotsOf(model),
     rrule: weeklyRule(dates.map(weekdayCode), until),
     mode: "free",
-  });
+  };
+  const days = (Date.parse(dates[0]) - Date.parse(dateOf(model.starts_at))) / DAY_MS;
+  const shifted = (time) => daysAfter(dateOf(time), days) + time.slice(time.indexOf("T"));
+  const first = { ...model, starts_at: shifted(model.starts_at), ends_at: shifted(model.ends_at) };
+  return sendBooking("/api/v1/series", body, first);
+}

@@ -28,6 +28,7 @@ import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
+import { sendBooking } from "../outcome/index.js";
 import { confirmRefund } from "../passes/refund.js";
 import { closuresBetween, costText, dayRow, isBeyondHorizon, listedDays, noPassText } from "./days.js";
 import { everyWeek } from "./every_week.js";
@@ -141,10 +142,13 @@ export class Week {
    * wait that grows with the office, because every open page gets the same event.
    */
   onEvent(event) {
-    if (!this.data) return;
     const { type, data } = event;
-    const { days, timezone, usual_seat_id: usual, team_size: teamSize } = this.data;
     const id = this.whom || user()?.id;
+    if (!this.data) {
+      if (data.user_id === id) this.live.soon(); // The read in flight may have missed her change.
+      return;
+    }
+    const { days, timezone, usual_seat_id: usual, team_size: teamSize } = this.data;
     const places = placesOf(event, id);
     const isListed = days.some((day) => day.bookings.some((booking) => booking.id === data.booking_id));
     if (data.user_id === id || isListed || type.startsWith("deskraft.meeting")) this.readIn(0);
@@ -297,7 +301,7 @@ export class Week {
     await this.change(async () => {
       const body = wish(place, this.whom);
       try {
-        const booking = await api.post("/api/v1/bookings", body);
+        const booking = await sendBooking("/api/v1/bookings", body, place);
         this.fresh.add(booking.id);
         const key = booking.status === "requested" ? "book.asked" : "book.done";
         this.status.textContent = translate(key, { what: placeName(booking) });

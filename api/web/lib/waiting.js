@@ -1,0 +1,75 @@
+// The note below the header that says why a screen may not be current: a slow request, or data that could not be renewed.
+// It floats, so nothing moves under a finger when it appears.
+
+import { onAsking, onConnection } from "./api.js";
+import { byId, el, fill, icon } from "./dom.js";
+import { translate } from "./i18n.js";
+import { nearMoment } from "./time.js";
+import { spinner } from "./ui.js";
+
+const SLOW_MS = 400;
+const GAP_MS = 50; // Requests that follow each other this closely count as one wait.
+
+const note = el("p", { id: "waiting", popover: "manual" });
+
+/** @type {Map<object, { readAt: number, hasFailed: boolean }>} The data on the screen, by the object that reads it. */
+const shownData = new Map();
+let connection = "live";
+let isAsking = false;
+let isSlow = false;
+let slowTimer = 0;
+let idleTimer = 0;
+
+/** Record that `reader` shows data from the cluster's time `readAt`, and whether it has failed to read newer data. */
+export function setShownData(reader, readAt, hasFailed = false) {
+  shownData.set(reader, { readAt, hasFailed });
+  draw();
+}
+
+export function clearShownData(reader) {
+  shownData.delete(reader);
+  draw();
+}
+
+function content() {
+  const old = [...shownData.values()].filter(({ hasFailed }) => hasFailed || connection !== "live");
+  if (!old.length) return isSlow ? [spinner(), translate("parts.waiting")] : [];
+  const when = nearMoment(new Date(Math.min(...old.map(({ readAt }) => readAt))).toISOString());
+  return [icon("warning"), translate(connection === "reconnecting" ? "mine.since" : "parts.since", { when })];
+}
+
+function draw() {
+  const nodes = content();
+  if (!nodes.length) note.remove();
+  else if (!note.isConnected || nodes.at(-1) !== note.textContent) {
+    note.role = nodes.at(-1) === translate("parts.waiting") ? null : "status";
+    byId("main").append(fill(note, nodes));
+    note.showPopover(); // A popover lies above the dialogs that are open.
+  }
+}
+
+function setSlow(value) {
+  isSlow = value;
+  draw();
+}
+
+function endWait() {
+  isAsking = false;
+  clearTimeout(slowTimer);
+  setSlow(false);
+}
+
+onAsking((count) => {
+  clearTimeout(idleTimer);
+  if (!count) idleTimer = setTimeout(endWait, GAP_MS);
+  else if (!isAsking) slowTimer = setTimeout(setSlow, SLOW_MS, true);
+  isAsking = true;
+});
+
+// A new screen replaces the content of the main area.
+if (byId("main")) new MutationObserver(draw).observe(byId("main"), { childList: true });
+
+onConnection((state) => {
+  connection = state;
+  draw();
+});
