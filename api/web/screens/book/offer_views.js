@@ -183,4 +183,3 @@ function waitButtons(context) {
     cost && el("small", { text: cost }),
   );
 }
-export const unknownView = pendingView;
