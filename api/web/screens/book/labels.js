@@ -4,7 +4,7 @@
 import { weekdayOf } from "../../lib/date_picker.js";
 import { el } from "../../lib/dom.js";
 import { translate } from "../../lib/i18n.js";
-import { fieldTexts, inZone, seatName, spaceName } from "../../lib/spaces.js";
+import { fieldTexts, inZone, seatName, spaceName, spaceOf } from "../../lib/spaces.js";
 import { dateOf, dayName, hoursName, offsetOf, spanName, timeName } from "../../lib/time.js";
 
 /**
@@ -17,8 +17,9 @@ export function placeOf(space, date, place, short = false) {
     : translate("book.any-seat");
   const isHere = !place.space_id || place.space_id === space.id;
   const name = isHere ? seat : `${seat}, ${spaceName(place.space_id)}`;
-  const [from, to] = [place.starts_at, place.ends_at].map((each) => inZone(each, space.timezone));
-  const span = short ? hoursName(from, to) : spanName(from, to, space.timezone);
+  const { timezone } = spaceOf(place.space_id) ?? space;
+  const [from, to] = [place.starts_at, place.ends_at].map((each) => inZone(each, timezone));
+  const span = short ? hoursName(from, to) : spanName(from, to, timezone);
   const other = dateOf(from) === date ? "" : `${dayName(from, "weekday")} · `;
   return `${name} · ${other}${span}`;
 }

@@ -26,6 +26,7 @@ import {
 import { toast } from "../../lib/ui.js";
 import { hoursOn, placesOf } from "../book/day.js";
 import { wish } from "../book/requests.js";
+import { checkInFrom } from "../mine/data.js";
 import { placeName } from "../mine/labels.js";
 import { confirmFinal, mayCancel } from "../mine/terms.js";
 import { sendBooking } from "../outcome/index.js";
@@ -47,6 +48,9 @@ const MINUTE_MS = 60_000;
 
 /** Return a number that changes every minute, as the actions that are due may. */
 const currentMinute = () => Math.floor(clusterNow() / MINUTE_MS);
+
+/** Return whether a booking's check-in has opened or it has begun, which in another time zone may be on any row. */
+const isUnderWay = (booking) => checkInFrom(booking) <= clusterNow();
 
 export class Week {
   /** The ids of the bookings made here, which can still be undone. */
@@ -132,8 +136,11 @@ export class Week {
 
   /** Return whether the week shows a booking that has ended, or offers a time that has begun. */
   hasPassed() {
-    const [first] = this.data?.days ?? [];
-    const times = [first?.time?.starts_at, ...(first?.bookings ?? []).map((booking) => booking.ends_at)];
+    const days = this.data?.days ?? [];
+    const times = days.flatMap((day) => [
+      day.time?.starts_at,
+      ...day.bookings.map((booking) => booking.ends_at),
+    ]);
     return times.some((time) => Date.parse(time) <= clusterNow());
   }
 
@@ -219,7 +226,7 @@ export class Week {
   }
 
   drawToday() {
-    const places = this.data.days.slice(0, 2).map((day) => [day.bookings, day.fixed_desk]);
+    const places = this.data.days.map((day) => [day.bookings, day.fixed_desk]);
     const state = JSON.stringify([places, currentMinute()]);
     if (state !== this.todayState) fill(this.today, todayCards(this));
     this.todayState = state;
@@ -251,7 +258,7 @@ export class Week {
         owner: [this.spaceId, this.whom, this.data.usual_seat_id, this.data.starts, this.data.ends],
         isFresh: day.bookings.some(({ id }) => this.fresh.has(id)),
         cancellable: [...day.bookings, day.offer ?? {}].map(mayCancel),
-        minute: day === days[0] && currentMinute(),
+        minute: (day === days[0] || day.bookings.some(isUnderWay)) && currentMinute(),
       });
       this.rows.set(key, before.get(key) ?? dayRow(this, day));
     }

@@ -18,7 +18,7 @@ import { elsewhere, note } from "./days.js";
  */
 export function todayCards(week) {
   const { days, timezone } = week.data;
-  const near = days.slice(0, 2).flatMap((day) => day.bookings);
+  const near = days.flatMap((day) => day.bookings);
   const bookings = near.filter((booking) => isCheckInOpen(booking) || checkedInHere.has(booking.id));
   const day = days.find(({ date }) => date === today(timezone));
   let fixed = null;
